@@ -1,7 +1,7 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { beforeAll, expect } from 'vitest';
+import { beforeAll, beforeEach, expect } from 'vitest';
 import type { Lease } from '../../src/formats/lease.ts';
 import { applicationKubeconfig, kubeconfigFile, podOf } from '../cluster/application.ts';
 import type { PolicyRule } from '../cluster/objects.ts';
@@ -14,7 +14,7 @@ const OF_APPLICATIONS = new Set(['elect', 'exec', 'run', 'sidecar']);
 
 type Fixture = Awaited<ReturnType<typeof createFixture>>;
 
-/** A namespace of its own for the tests of one file, and the program in it. */
+/** A namespace of its own, and the program in it. */
 async function createFixture() {
   const cluster = await sharedCluster();
   const namespace = await cluster.createNamespace();
@@ -112,15 +112,25 @@ async function createFixture() {
   };
 }
 
+/** A fixture for each test, so that none meets what another one has left. */
 export function useFixture(): () => Fixture {
+  return fixtureFrom(beforeEach);
+}
+
+/** One fixture for all tests of a file, which share what its `beforeAll` sets up. */
+export function useSharedFixture(): () => Fixture {
+  return fixtureFrom(beforeAll);
+}
+
+function fixtureFrom(hook: (setUp: () => Promise<unknown>) => void): () => Fixture {
   let fixture: Fixture | undefined;
-  beforeAll(async () => {
+  hook(async () => {
     const created = await createFixture();
     fixture = created;
     return () => created.remove();
   });
   return () => {
-    if (!fixture) throw new Error('the fixture is there from beforeAll on');
+    if (!fixture) throw new Error('the fixture is there only after its hook has run');
     return fixture;
   };
 }

@@ -13,7 +13,7 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import type { Leasehold, Lock } from '../../src/index.ts';
 import { buildOnce } from '../cluster/goBuild.ts';
 import { useDirectory } from '../cli/directory.ts';
-import { useFixture } from '../cli/fixture.ts';
+import { useSharedFixture } from '../cli/fixture.ts';
 import { eventually, isAlive, Program } from '../cli/program.ts';
 import { client } from '../real/world.ts';
 
@@ -75,7 +75,7 @@ const LANGUAGES: readonly Language[] = [
   },
 ];
 
-const fixture = useFixture();
+const fixture = useSharedFixture();
 const directory = useDirectory();
 /** By the names of the languages. */
 const commands = new Map<string, readonly [string, ...string[]]>();

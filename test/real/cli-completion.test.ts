@@ -3,11 +3,11 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, expect, test } from 'vitest';
-import { useFixture } from '../cli/fixture.ts';
+import { useSharedFixture } from '../cli/fixture.ts';
 import { MAIN, Program } from '../cli/program.ts';
 import { client, type Client } from './world.ts';
 
-const fixture = useFixture();
+const fixture = useSharedFixture();
 let holder: Client;
 
 beforeAll(async () => {

@@ -1,11 +1,11 @@
 import { beforeAll, describe, expect, test } from 'vitest';
 import { microTime } from '../../src/formats/lease.ts';
 import type { LockView, View } from '../../src/inspect/views.ts';
-import { useFixture } from '../cli/fixture.ts';
+import { useSharedFixture } from '../cli/fixture.ts';
 import { Program, hasTerminal } from '../cli/program.ts';
 import { client, type Client } from './world.ts';
 
-const fixture = useFixture();
+const fixture = useSharedFixture();
 let holder: Client;
 let waiter: Client;
 

@@ -1,9 +1,9 @@
 import { beforeAll, describe, expect, test } from 'vitest';
 import { fieldsFrom } from '../cli/docs-tables.ts';
-import { useFixture } from '../cli/fixture.ts';
+import { useSharedFixture } from '../cli/fixture.ts';
 import type { Lease } from '../../src/formats/lease.ts';
 
-const fixture = useFixture();
+const fixture = useSharedFixture();
 const PAGE = 'docs/cli-json.md';
 /** Of each item of a list, and of each result. */
 const ITEM = ['kind', 'namespace', 'name', 'lease'];

@@ -5,12 +5,12 @@ import type { Held } from '../../src/index.ts';
 import { applicationRules } from '../cluster/application.ts';
 import { renderKubeconfig } from '../cluster/kubeconfig.ts';
 import { freePort } from '../cluster/ports.ts';
-import { useFixture } from '../cli/fixture.ts';
+import { useSharedFixture } from '../cli/fixture.ts';
 import { outsideOf, type Outside } from '../cli/outside.ts';
 import { Program, eventually, type Finished } from '../cli/program.ts';
 import { client } from './world.ts';
 
-const fixture = useFixture();
+const fixture = useSharedFixture();
 let outside: Outside;
 let held: Held;
 /** Whether new connections to the addresses of the servers get there, as those of applications do. */

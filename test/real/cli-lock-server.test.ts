@@ -3,12 +3,12 @@ import type { Held } from '../../src/index.ts';
 import type { LockServerView, LockView } from '../../src/inspect/views.ts';
 import { applicationKubeconfig } from '../cluster/application.ts';
 import { fieldsFrom } from '../cli/docs-tables.ts';
-import { useFixture } from '../cli/fixture.ts';
+import { useSharedFixture } from '../cli/fixture.ts';
 import { eventually, type Finished, type Program } from '../cli/program.ts';
 import { isEmbedded } from '../cluster/shared.ts';
 import { client, type Client } from './world.ts';
 
-const fixture = useFixture();
+const fixture = useSharedFixture();
 const PAGE = 'docs/cli-json.md';
 const SERVED = fieldsFrom(PAGE, '| with `--server` ');
 let servers: readonly Program[];

@@ -4,11 +4,11 @@ import { connect as connectTo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { readPage } from '../cli/docs-tables.ts';
-import { useFixture } from '../cli/fixture.ts';
+import { useSharedFixture } from '../cli/fixture.ts';
 import { eventually, type Program } from '../cli/program.ts';
 import { client, type Client } from './world.ts';
 
-const fixture = useFixture();
+const fixture = useSharedFixture();
 let sidecar: Sidecar;
 let node: Client;
 

@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import type { Lease } from '../../src/formats/lease.ts';
-import { useFixture } from '../cli/fixture.ts';
+import { useSharedFixture } from '../cli/fixture.ts';
 import { startElector, type Elector } from '../cluster/elector.ts';
 import type { Leadership } from '../../src/index.ts';
 import { notesOf } from '../unit/notes-of.ts';
@@ -19,7 +19,7 @@ const SHORT: Times = { leaseDuration: 6_000, renewDeadline: 4_000, retryPeriod: 
 const QUICK: Times = { leaseDuration: 4_000, renewDeadline: 3_000, retryPeriod: 300 };
 const ROUNDS = 10;
 
-const fixture = useFixture();
+const fixture = useSharedFixture();
 let own: Client;
 let observer: Client;
 

@@ -1,8 +1,8 @@
-import { useFixture } from '../cli/fixture.ts';
+import { useSharedFixture } from '../cli/fixture.ts';
 import { primitives } from './primitives.ts';
 import { client } from './world.ts';
 
-const fixture = useFixture();
+const fixture = useSharedFixture();
 
 primitives(() => {
   const { cluster, namespace } = fixture();

@@ -1,9 +1,9 @@
 import { beforeAll, expect, test } from 'vitest';
 import type { OnceOptions, ScheduledRun } from '../../src/index.ts';
-import { useFixture } from '../cli/fixture.ts';
+import { useSharedFixture } from '../cli/fixture.ts';
 import { client, leaseNames, type Client } from './world.ts';
 
-const fixture = useFixture();
+const fixture = useSharedFixture();
 /** Anything that is due each second shows in a test. No run takes longer than it may while the machine is busy. */
 const OFTEN: OnceOptions = { every: '1s', atMost: '5m' };
 let crew: Client[];
