@@ -3,11 +3,13 @@ import type { Cluster } from '../cluster/cluster.ts';
 import { leaseName } from '../formats/lease-name.ts';
 import { ROLE_LABEL, type Lease } from '../formats/lease.ts';
 import type { Facts } from '../inspect/facts.ts';
+import { nearNames } from '../inspect/find.ts';
 import { listLeases } from '../inspect/list.ts';
+import { Snapshot } from '../inspect/snapshot.ts';
 import { collectionPath } from '../lease/lease-list.ts';
 import { SERVER_ROLE } from '../lock-server/server/service-names.ts';
 import type { ClusterFlags } from './connection-options.ts';
-import { shellWord } from './output/text.ts';
+import { printable, shellWord } from './output/text.ts';
 import { say } from './stderr.ts';
 
 const DEADLINE_MS = 3_000;
@@ -26,6 +28,21 @@ function commandIn(
   ]
     .map(shellWord)
     .join(' ');
+}
+
+/** Suggests similar names of this kind in the namespace. Says nothing to a user who may not list Leases. */
+export async function sayNearNames(
+  name: string,
+  kind: Facts['kind'],
+  cluster: Pick<Cluster, 'transport' | 'clock' | 'namespace'>,
+): Promise<void> {
+  const all = await leasesIn(cluster);
+  const shown = new Snapshot(all, cluster.clock.wall()).withoutParts(all);
+  const names = nearNames(
+    shown.filter((one) => one.kind === kind),
+    name,
+  );
+  if (names.length > 0) say(`did you mean ${names.map(printable).join(', ')}?`);
 }
 
 /**
@@ -74,7 +91,7 @@ export async function sayElsewhere(
   const command = commandIn(namespace, words, flags);
   if (server === undefined) await sayOtherNamespaces(words, cluster, flags);
   else say(`perhaps it is in a Lease: ${command}`);
-  const all = known ?? (await serversIn(cluster, namespace));
+  const all = known ?? (await leasesIn(cluster, `${ROLE_LABEL}=${SERVER_ROLE}`));
   const others = all
     .filter((one) => one.kind === 'server' && one.namespace === namespace && one.name !== server)
     .map(({ name }) => shellWord(name));
@@ -86,13 +103,13 @@ export async function sayElsewhere(
   );
 }
 
-async function serversIn(
-  { transport, clock }: Pick<Cluster, 'transport' | 'clock'>,
-  namespace: string,
+/** None if they cannot be listed. */
+async function leasesIn(
+  { transport, clock, namespace }: Pick<Cluster, 'transport' | 'clock' | 'namespace'>,
+  selector?: string,
 ): Promise<readonly Facts[]> {
   try {
-    const scope = { namespace, selector: `${ROLE_LABEL}=${SERVER_ROLE}` };
-    return (await listLeases(transport, clock, scope)).facts;
+    return (await listLeases(transport, clock, { namespace, selector })).facts;
   } catch (error) {
     if (isLeaseholdError(error)) return [];
     throw error;

@@ -65,7 +65,7 @@ describe('release', () => {
     await leasehold.close();
   });
 
-  test('names the namespaces that have what this one has not', async () => {
+  test('suggests similar names of the same kind, and other namespaces that have the name', async () => {
     const { cluster, namespace } = fixture();
     const { leasehold } = await client(cluster, namespace);
     const held = await leasehold.lock('only-here').acquire();
@@ -82,6 +82,9 @@ describe('release', () => {
       expect(finished.errors).toContain(`in namespace ${elsewhere}`);
       expect(finished.errors).toContain(`namespace ${namespace} has one of that name: leasehold `);
     }
+    const { errors } = await fixture().run('release', 'only-hear', '--ask');
+    expect(errors).toMatch(/^leasehold: did you mean only-here\?$/m);
+    expect((await fixture().run('resign', 'only-hear')).errors).not.toMatch(/only-here/);
     await held.release();
     await leasehold.close();
     await cluster.deleteNamespace(elsewhere);

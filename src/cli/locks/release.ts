@@ -2,7 +2,7 @@ import { pause } from '../../base/clock.ts';
 import type { Entry } from '../../formats/entry.ts';
 import { checkReason, metadataOf } from '../../formats/metadata.ts';
 import { EXIT } from '../exit-codes.ts';
-import { sayElsewhere } from '../elsewhere.ts';
+import { sayElsewhere, sayNearNames } from '../elsewhere.ts';
 import { counted } from '../output/mode-text.ts';
 import { shellWord } from '../output/text.ts';
 import { repair, type RepairRun } from '../repair/repair-run.ts';
@@ -178,6 +178,7 @@ async function notHeld(
   flags: ReleaseFlags,
 ): Promise<number> {
   if (record) return EXIT.unchanged;
+  if (flags.server === undefined) await sayNearNames(name, 'lock', run.cluster);
   const how = flags.ask ? ['--ask'] : flags.force && flags.server === undefined ? ['--force'] : [];
   await sayElsewhere(['release', name, ...how], run.cluster, flags);
   return EXIT.noSuchName;

@@ -118,6 +118,7 @@ function withJob(
     if (job) return act(run, job);
     return run.notFound(
       `there is no job ${name}, so no Lease ${lease}, in namespace ${run.namespace}: check the name and -n`,
+      'schedule',
       ['describe', name],
     );
   });

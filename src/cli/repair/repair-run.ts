@@ -2,6 +2,7 @@ import { createInterface } from 'node:readline/promises';
 import { isatty } from 'node:tty';
 import type { Cluster } from '../../cluster/cluster.ts';
 import { LEASE_API_VERSION, type Lease } from '../../formats/lease.ts';
+import type { Facts } from '../../inspect/facts.ts';
 import type { Workshop } from '../../lease/compare-and-swap.ts';
 import { writeEvent, type Notice } from '../../cluster/kubernetes-events.ts';
 import { leaseApi } from '../../lease/lease-api.ts';
@@ -16,7 +17,7 @@ import { exitCodeOfError } from '../exit-code-of.ts';
 import { jsonLines } from '../output/json.ts';
 import { print, printLines } from '../output/stdout.ts';
 import { printable } from '../output/text.ts';
-import { sayOtherNamespaces } from '../elsewhere.ts';
+import { sayNearNames, sayOtherNamespaces } from '../elsewhere.ts';
 import { say } from '../stderr.ts';
 import { wrapped } from '../wrapped.ts';
 import type { RepairFlags } from './options.ts';
@@ -63,12 +64,17 @@ export class RepairRun {
   }
 
   /**
-   * Says that there is nothing to repair, and which other namespaces have something of that name.
+   * Says that there is nothing to repair, which names are similar, and which other namespaces have that name.
    *
-   * @param words - the command without the flags of the cluster: the second word is the name
+   * @param words - the command without the flags of the cluster
    */
-  async notFound(text: string, words: readonly string[]): Promise<number> {
+  async notFound(
+    text: string,
+    kind: Facts['kind'],
+    words: readonly [command: string, name: string, ...string[]],
+  ): Promise<number> {
     this.complain(text);
+    await sayNearNames(words[1], kind, this.cluster);
     await sayOtherNamespaces(words, this.cluster, this.#flags);
     return EXIT.noSuchName;
   }

@@ -36,7 +36,7 @@ export function runResign(name: string, flags: ResignFlags): Promise<number> {
     const term = await findLeader(run.workshop, leaseName(name).lease);
     if (!term) {
       const why = `there is no election ${name} in namespace ${run.namespace}`;
-      return run.notFound(why, ['resign', name]);
+      return run.notFound(why, 'election', ['resign', name]);
     }
     if (isFree(term.lease)) {
       run.complain(`nobody leads election ${name}: there is nothing to do`);

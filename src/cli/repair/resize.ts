@@ -28,6 +28,7 @@ export function runResize(name: string, flags: ResizeFlags): Promise<number> {
     if (semaphore) return change(run, semaphore, permits);
     return run.notFound(
       `nobody holds or waits for permits of ${name}, so there is no Lease in namespace ${run.namespace}: check the name and -n, or add --stated N with the number that its programs state`,
+      'lock',
       ['resize', name, '--permits', flags.permits],
     );
   });

@@ -46,7 +46,7 @@ export function runRevoke(name: string, flags: RevokeFlags): Promise<number> {
     const first = await readSession(run.workshop, name);
     if (first.state === 'missing') {
       const why = `there is no session ${name} in namespace ${run.namespace}`;
-      return run.notFound(why, ['revoke', name]);
+      return run.notFound(why, 'session', ['revoke', name]);
     }
     if (first.state === 'foreign') return foreign(run, name);
     const found = await look(run, first, first.state === 'present' && !flags.now);
