@@ -104,7 +104,7 @@ _leasehold_ask() {
   sent=$lh_now lh_status=503
   answer=$(curl -q --silent --show-error --include --noproxy '*' --max-time "$(_leasehold_seconds "$3")" \
     --request "$1" --header 'Accept: text/plain' "$2" 2>&1) || answer+=' (is the sidecar running?)'
-  while read -r key value; do
+  while IFS=' ' read -r key value; do
     value=${value%$'\r'}
     case ${key,,} in
       http/*) lh_status=${value%% *} ;;
@@ -125,7 +125,7 @@ _leasehold_ask() {
 
 # Hundredths of a second, by a clock that nobody sets. Without Linux, by one that can be set.
 _leasehold_now() {
-  if read -r lh_now _ 2>/dev/null </proc/uptime; then
+  if IFS=' ' read -r lh_now _ 2>/dev/null </proc/uptime; then
     lh_now=$((10#${lh_now/./}))
   else
     lh_now=$((SECONDS * 100))

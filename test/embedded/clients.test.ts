@@ -168,9 +168,9 @@ function start(language: string, url: string, ...more: readonly string[]): Progr
   return Program.spawn(command, [...words, ...more], environmentFor(url));
 }
 
-/** Runs a command with the function for bash. */
+/** Runs a command with the function for bash, in the strict mode of many scripts. */
 function runInBash(url: string, ...words: readonly string[]): Program {
-  const script = `source '${join(CLIENTS, 'bash', 'leasehold.sh')}'; leasehold_run "$@"; exit $?`;
+  const script = `IFS='\n\t'; source '${join(CLIENTS, 'bash', 'leasehold.sh')}'; leasehold_run "$@"; exit $?`;
   return Program.spawn('bash', ['-euc', script, 'bash', ...words], environmentFor(url));
 }
 
