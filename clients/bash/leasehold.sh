@@ -13,7 +13,7 @@
 # 70 it refuses, 76 others held the lock during the whole wait, 79 the lock was lost.
 leasehold_run() (
   # The command gets the environment, so these variables have names of their own.
-  lh_wait=30s lh_query='' lh_fence=0
+  lh_wait=30s lh_query='' lh_fence=0 lh_runs=0
   while [[ $# -gt 1 && $1 == --?* ]]; do
     if [[ $1 == --wait ]]; then lh_wait=$2; fi
     lh_query+="&${1#--}=$(_leasehold_encode "$2")"
@@ -31,8 +31,8 @@ leasehold_run() (
   lh_id=$(od -An -N16 -tx1 /dev/urandom | tr -d ' \n')
   shift
 
-  # The sidecar releases a lock that nobody renews, so this may fail.
-  trap '_leasehold_insist DELETE "$lh_lock/$lh_id" "$((lh_fence ? 300 : 0))"' EXIT
+  # This may fail: a lock that nobody renews expires. A command that outlives this shell keeps the lock.
+  trap '((lh_runs)) || _leasehold_insist DELETE "$lh_lock/$lh_id" "$((lh_fence ? 300 : 0))"' EXIT
   _leasehold_insist POST "$lh_lock?id=$lh_id$lh_query" "$lh_wait"
   if [[ $lh_status != 200 ]]; then
     echo "leasehold_run: $lh_message" >&2
@@ -41,6 +41,7 @@ leasehold_run() (
 
   # In the background, a command that reads from the terminal would be stopped.
   if [[ -t 0 ]]; then exec </dev/null; fi
+  lh_runs=1
   set -m # Each gets a process group of its own, to end it with its children.
   LEASEHOLD_FENCE=$lh_fence "$@" <&0 &
   command=$!
@@ -54,7 +55,7 @@ leasehold_run() (
     wait -n || true # until one of them ends, or a signal comes
     kill -0 "$renewal" 2>/dev/null || kill -KILL -- "-$command" 2>/dev/null || true
   done
-  code=0 outcome=0
+  code=0 outcome=0 lh_runs=0
   wait "$command" || code=$?
   kill -- "-$renewal" 2>/dev/null || true
   wait "$renewal" || outcome=$?

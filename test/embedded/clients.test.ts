@@ -265,6 +265,11 @@ describe.skipIf(isMissing('curl')).concurrent('the function for bash, which need
     await (await next).release();
   });
 
+  it('keeps the lock if a signal ends it while the command runs', async () => {
+    await runInBash(sidecar.url, 'orphan', 'sh', '-c', 'kill -USR1 $PPID; sleep 1').finished;
+    expect((await node.lock('orphan').status()).held).toBe(true);
+  });
+
   it('says why it does not run a command', async () => {
     const codes = [
       runInBash(broken, '--wait', '0s', 'invoices', 'true'),
