@@ -275,6 +275,15 @@ test('there is a limit to programs that hold and wait', async () => {
   expect(await ask('POST /locks/x?mode=read')).toMatchObject({ status: 200 });
 });
 
+test('elections that have failed do not count towards their limit', async () => {
+  for (let n = 0; n < 100; n += 1) {
+    await other.leasehold.lock(`x${String(n)}`).acquire();
+    await ask(`GET /leader/x${String(n)}`);
+  }
+  await cluster.advance('1m');
+  expect(await ask('GET /leader/y')).toMatchObject({ status: 503, name: '' });
+});
+
 test.each([1, 2, 3, 4, 5, 6, 7, 8])(
   'no two programs rely on a lock, whatever they and their sidecars do: %i',
   async (seed) => {

@@ -55,7 +55,9 @@ export class Leaders {
 
   #stand(name: string): Candidate {
     if (this.#isClosing) throw new LeaseholdError('CLOSED', 'the sidecar ends');
-    if (this.#candidates.size >= MOST_ELECTIONS) {
+    // A failure stays until a program asks again, which may never happen.
+    const standing = [...this.#candidates.values()].filter(({ failure }) => !failure);
+    if (standing.length >= MOST_ELECTIONS) {
       const message = `the sidecar takes part in ${String(MOST_ELECTIONS)} elections, which is the limit`;
       throw new LeaseholdError('SERVER_LIMIT', message);
     }
