@@ -168,9 +168,9 @@ function start(language: string, url: string, ...more: readonly string[]): Progr
   return Program.spawn(command, [...words, ...more], environmentFor(url));
 }
 
-/** Runs a command with the function for bash. */
+/** Runs a command with the function for bash, in the strict mode of many scripts. */
 function runInBash(url: string, ...words: readonly string[]): Program {
-  const script = `source '${join(CLIENTS, 'bash', 'leasehold.sh')}'; leasehold_run "$@"; exit $?`;
+  const script = `IFS='\n\t'; source '${join(CLIENTS, 'bash', 'leasehold.sh')}'; leasehold_run "$@"; exit $?`;
   return Program.spawn('bash', ['-euc', script, 'bash', ...words], environmentFor(url));
 }
 
@@ -263,6 +263,11 @@ describe.skipIf(isMissing('curl')).concurrent('the function for bash, which need
     program.write('7\n');
     expect((await program.finished).code).toBe(7);
     await (await next).release();
+  });
+
+  it('keeps the lock if a signal ends it while the command runs', async () => {
+    await runInBash(sidecar.url, 'orphan', 'sh', '-c', 'kill -USR1 $PPID; sleep 1').finished;
+    expect((await node.lock('orphan').status()).held).toBe(true);
   });
 
   it('says why it does not run a command', async () => {
