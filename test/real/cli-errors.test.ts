@@ -82,7 +82,8 @@ describe('what goes wrong is told in one line', () => {
 
   const repairs = COMMANDS.filter(([, name, last]) => name === 'x' && last !== '--');
   test.each(repairs)('%s: no Lease of that name', async (...words) => {
-    expectError(await fixture().run(...words), 66, /\bx\b/);
+    // The commands also name other namespaces that have such a Lease.
+    expectError(await fixture().run(...words.with(1, 'unused')), 66, /\bunused\b/);
   });
 
   test('revoke: a session that was written half is settled as one that was revoked', async () => {
