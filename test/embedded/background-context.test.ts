@@ -65,6 +65,8 @@ it.for<[string, (client: Leasehold) => Promise<unknown>]>([
     ttl: TTL,
     onEvent: ({ type }) => {
       if (isOver && request.getStore()) told.push(type);
+      // A process that stalls loses its session, and renews nothing without a new one.
+      if (type === 'session-lost') client.lock('next').acquire().catch(String);
     },
   });
   onTestFinished(() => client.close());

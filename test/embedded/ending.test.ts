@@ -76,7 +76,8 @@ describe.skipIf(!hasTerminal)('in a terminal', () => {
   });
 
   it('a second one ends it at once', async () => {
-    const { program, left } = await working('releaseOnSignals', inTerminal);
+    const forAnHour = (words: string[]): Program => inTerminal([...words, '3600000']);
+    const { program, left } = await working('releaseOnSignals', forAnHour);
     // For a moment it may be the first one, told twice.
     const typing = setInterval(() => program.write('\u0003'), 110);
     expect(await program.finished).toMatchObject({ code: 130 });

@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from '../../src/index.ts';
 
-const [kubeconfig = '', identity = '', option = ''] = process.argv.slice(2);
+const [kubeconfig = '', identity = '', option = '', endsAfter = '500'] = process.argv.slice(2);
 const options = { kubeconfig, identity, [option]: true };
 const [working, waiting] = [await connect(options), await connect(options)];
 void waiting.lock('busy').run(() => undefined);
@@ -18,6 +18,6 @@ await working.lock(`${identity}-work`).run(async ({ signal }) => {
   process.stdout.write('works\n');
   await once(signal, 'abort');
   process.stdout.write('stops\n');
-  await sleep(500);
+  await sleep(Number(endsAfter));
   process.stdout.write('stopped\n');
 });

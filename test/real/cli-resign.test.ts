@@ -13,7 +13,7 @@ test('ends a term in order: the command ends first, and then the next candidate 
   const script = `trap 'echo ended; exit' TERM; ${SHOW}; while :; do sleep 0.05; done`;
   const words = (identity: string, command: string): string[] => [
     ...['elect', 'orderly', '--lease-duration', '30s', '--renew-deadline', '20s'],
-    ...['--identity', identity, '--', 'sh', '-c', command],
+    ...['--retry-period', '5s', '--identity', identity, '--', 'sh', '-c', command],
   ];
   const first = fixture().start(...words('one', script));
   await first.printed(/pid/);

@@ -7,6 +7,8 @@ import { MAIN, childrenOf, eventually, isAlive, sayIfAlive, type Program } from 
 
 const fixture = useFixture();
 const TTL_MS = 15_000;
+/** For tests that wait for its end. A holder that stalls for two seconds keeps its lock. */
+const SHORT_TTL_MS = 6_000;
 
 /** Nothing but SIGKILL ends it, nor its child. */
 const STUBBORN =
@@ -64,7 +66,7 @@ test('a command that heeds SIGTERM ends at once when exec was killed', async () 
 });
 
 test('a stopped exec loses its command before another can have the lock', async () => {
-  const { program, ids } = await startStubborn('stopped', 2_000);
+  const { program, ids } = await startStubborn('stopped', SHORT_TTL_MS);
   const probe = `${ids.map(sayIfAlive).join('; ')}; echo mine`;
   const next = fixture().start('exec', 'stopped', '--', 'sh', '-c', probe);
   program.child.kill('SIGSTOP');
@@ -93,7 +95,7 @@ test.each([false, true])(
   'a deleted Lease ends even a command that ignores SIGTERM, with its watchdog stopped: %s',
   async (isStuck) => {
     const lock = `stubborn-${String(isStuck)}`;
-    const { program, ids } = await startStubborn(lock, 2_000);
+    const { program, ids } = await startStubborn(lock, SHORT_TTL_MS);
     const [watchdog = 0] = childrenOf(program.pid);
     if (isStuck) process.kill(watchdog, 'SIGSTOP');
     await fixture().deleteLease(lock);
@@ -119,7 +121,7 @@ async function startNested(
 ): Promise<{ outer: Program; inner: number; next: Program }> {
   const within = ['exec', `${lock}-inner`, '-n', fixture().namespace, '--ttl', '60s'];
   const words = [process.execPath, MAIN, ...within, '--', 'sh', '-c', STUBBORN];
-  const outer = fixture().start('exec', lock, '--ttl', '2s', '--', ...words);
+  const outer = fixture().start('exec', lock, '--ttl', '6s', '--', ...words);
   const [, ...ids] = await outer.printed(/pid (\d+) (\d+)\n/);
   const [watchdog = 0] = childrenOf(outer.pid);
   const [inner = 0] = childrenOf(watchdog);
@@ -183,7 +185,7 @@ test('Ctrl-Z suspends the command too, and it goes on together with exec', async
 });
 
 test('--try gets the lock of a holder that was killed, though nobody waits for it', async () => {
-  const { program, ids } = await startStubborn('abandoned', 2_000);
+  const { program, ids } = await startStubborn('abandoned', SHORT_TTL_MS);
   program.child.kill('SIGKILL');
   await eventually('the end of the command', allGone(ids));
   const first = await fixture().run('exec', 'abandoned', '--try', '--', 'echo', 'mine');
