@@ -1,4 +1,5 @@
 import { beforeAll, describe, expect, it } from 'vitest';
+import { eventually } from '../cli/program.ts';
 import { BOTH_WAYS, RELEASE } from './builds.ts';
 import { Party, type Application } from './party.ts';
 import { itSharesLocks } from './shared-locks.ts';
@@ -115,8 +116,10 @@ describe.for(BOTH_WAYS)(
       await Promise.all([a.asks('join', crew), b.asks('join', crew)]);
       await Promise.all([a, b].map((one) => one.asks('meets', crew, older, younger)));
       await Promise.all([a.asks('runShards', shards, 4), b.asks('runShards', shards, 4)]);
-      const [some, others] = [a.asks('ownShards', 2), b.asks('ownShards', 2)];
-      expect([...(await some), ...(await others)].toSorted()).toEqual([0, 1, 2, 3]);
+      await eventually('two shards for each', async () => {
+        const owned = await Promise.all([a, b].map((one) => one.asks('ownShards', 2)));
+        return owned.flat().toSorted().join() === '0,1,2,3';
+      });
       const next = [
         b.asks('lock', lock),
         b.asks('read', book),

@@ -3,7 +3,7 @@ import { createServer, type AddressInfo } from 'node:net';
 import { describe, expect, it } from 'vitest';
 import { connect } from '../../src/index.ts';
 import { useDirectory } from '../cli/directory.ts';
-import { Program } from '../cli/program.ts';
+import { eventually, Program } from '../cli/program.ts';
 
 const directory = useDirectory();
 
@@ -38,8 +38,11 @@ describe('leasehold dev', () => {
     const leasehold = await connect({ kubeconfig });
     await leasehold.lock('shown').acquire();
     const { origin } = new URL(address);
-    const page = await fetch(`${origin}/pages/lock/default/shown`, { headers: { cookie } });
-    expect(await page.json()).toMatchObject({ view: { name: 'shown', state: 'held' } });
+    const view = await eventually('the lock on its page', async () => {
+      const page = await fetch(`${origin}/pages/lock/default/shown`, { headers: { cookie } });
+      return ((await page.json()) as { view?: object }).view;
+    });
+    expect(view).toMatchObject({ name: 'shown', state: 'held' });
     await leasehold.close();
     expect(await program.end()).toMatchObject({ code: 0, errors: '' });
 

@@ -89,8 +89,11 @@ test('a better candidate is handed over to, and describe tells of all', async ()
   await low.printed(/pid \d+ rated low/);
   const high = stand('high', '2');
   await high.printed(/pid \d+ rated high/);
-  expect(low.errors).toContain('was asked to resign');
-  const { output } = await fixture().run('describe', 'rated');
+  await low.said(/was asked to resign/);
+  const output = await eventually('the former leader among the candidates', async () => {
+    const described = await fixture().run('describe', 'rated');
+    return described.output.includes('low: priority') ? described.output : undefined;
+  });
   expect(output).toMatch(/^Value +at high$/m);
   expect(output).toMatch(/^Priority +2$/m);
   expect(output).toMatch(/^Candidates +2 with a priority, the best first$/m);
@@ -108,7 +111,7 @@ async function ask(port: string, path: string, method = 'GET') {
 
 test('without a command it tells other programs who leads, and resigns when it is told to end', async () => {
   const stand = async (identity: string) => {
-    const words = ['elect', 'asked', ...TIMES, '--identity', identity, '--http', 'localhost:0'];
+    const words = ['elect', 'asked', '--identity', identity, '--http', 'localhost:0'];
     const program = fixture().start(...words);
     const [, port = ''] = await program.said(/at port (\d+)\n/);
     return { program, port };
@@ -137,7 +140,7 @@ test('beside a command it answers, too', async () => {
   const words = ['elect', 'beside', '--identity', 'me', '--http', '127.0.0.1:0'];
   const program = fixture().start(...words, '--', 'sh', '-c', `${SHOW}; read line; exit 6`);
   await program.printed(/pid/);
-  const port = /at port (\d+)\n/.exec(program.errors)?.[1] ?? '';
+  const [, port = ''] = await program.said(/at port (\d+)\n/);
   expect(await ask(port, '/leader')).toEqual({ status: 200, body: 'leads\n' });
   expect(await program.goOn()).toMatchObject({ code: 6 });
 });

@@ -105,7 +105,7 @@ describe('where the Pods of lock servers cannot be reached', () => {
     expect(listed.code, listed.errors).toBe(0);
     expect(listed.output).toMatch(/^order-17 +holding-[0-9a-f]{8} +held /m);
     expect(diagnosis.output).toMatch(/^good +2 servers of orders can be reached/m);
-    expect(outside.forwarding.open).toBe(0);
+    await eventually('the end of all connections', () => outside.forwarding.open === 0);
   });
 
   test('a watch goes on after its connections were cut', async () => {

@@ -138,11 +138,10 @@ describe('the locks of a lock server', () => {
     const third = startServer();
     await all.printed(/orders\.server\.shard/);
     await third.end();
-    await plain.printed(/session-ended/);
+    await plain.printed(/ session-began +(\S+)[^]* session-ended +\1/);
     const [{ output }] = await Promise.all([plain.end('SIGINT'), all.end('SIGINT')]);
     // Sessions of other tests may end meanwhile.
     expect(output.replace(/^.* session-(began|ended) .*\n/gm, '')).toBe('');
-    expect(output).toMatch(/ session-began +(\S+).*\n(.*\n)*.* session-ended +\1/);
   });
 
   test('are asked for and taken, and a watch shows it', async () => {

@@ -101,7 +101,7 @@ export function primitives(open: () => Promise<Place>): void {
       await queued('given-up', 1);
       patience.abort();
       await expect(waiting).rejects.toMatchObject({ code: 'ABORTED' });
-      expect(await annotations('given-up', 'queue.')).toEqual([]);
+      await queued('given-up', 0);
       await held.release();
     });
 
