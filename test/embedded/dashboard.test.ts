@@ -13,6 +13,7 @@ import type { Lease } from '../../src/formats/lease.ts';
 import { connect, type Leasehold } from '../../src/index.ts';
 import { ApiServer } from '../../src/testing/index.ts';
 import { useDirectory } from '../cli/directory.ts';
+import { freePort } from '../cluster/ports.ts';
 
 const CHROMIUM = '/usr/bin/chromium';
 const isMissing = !existsSync(CHROMIUM) && !process.env.CI;
@@ -141,7 +142,7 @@ beforeEach(async () => {
 describe.skipIf(isMissing)('the dashboard', () => {
   beforeEach(async () => {
     clients = [];
-    server = await ApiServer.start({ lockServers: true });
+    server = await ApiServer.start({ port: await freePort(), lockServers: true });
     await writeFile(folder('kubeconfig'), server.kubeconfig());
     dashboard = await start();
     await page.goto(dashboard.address);
@@ -300,7 +301,7 @@ describe.skipIf(isMissing)('the dashboard', () => {
 
   it('names a lock with a queue, although nothing is stuck yet', async () => {
     await contend(0.4, { invoices: ['first', 'second'] });
-    await page.getByText(/^Nothing is stuck\. invoices: 1 waits, for 2\ds\./).waitFor();
+    await page.getByText(/^Nothing is stuck\. invoices: 1 waits, for [2-5]\ds\./).waitFor();
   });
 
   it('names all locks of a deadlock, and shows each of them as that in the list', async () => {

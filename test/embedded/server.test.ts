@@ -5,6 +5,7 @@ import { connect, type LeaseholdEvent } from '../../src/index.ts';
 import { ApiServer } from '../../src/testing/index.ts';
 import { useDirectory } from '../cli/directory.ts';
 import { ApiClient } from '../cluster/client.ts';
+import { freePort } from '../cluster/ports.ts';
 
 const LEASES = '/apis/coordination.k8s.io/v1/namespaces/default/leases';
 
@@ -12,7 +13,7 @@ const directory = useDirectory();
 let server: ApiServer;
 
 beforeEach(async () => {
-  server = await ApiServer.start();
+  server = await ApiServer.start({ port: await freePort() });
   return () => server.stop();
 });
 

@@ -4,6 +4,7 @@ import { microTime } from '../../src/formats/lease.ts';
 import { ApiServer } from '../../src/testing/index.ts';
 import { useFixture } from '../cli/fixture.ts';
 import { Program } from '../cli/program.ts';
+import { freePort } from '../cluster/ports.ts';
 import { client } from './world.ts';
 
 const fixture = useFixture();
@@ -52,7 +53,7 @@ test('tells what happens to a lock, and ends on SIGINT', async () => {
 });
 
 test('goes on after a restart of the API server, and tells nothing twice', async () => {
-  let server = await ApiServer.start();
+  let server = await ApiServer.start({ port: await freePort() });
   onTestFinished(() => server.stop());
   const elect = (leader: string): void => {
     const now = microTime(Date.now());
