@@ -123,6 +123,10 @@ export class LeaseView {
         this.#acceptWatched(state, changesAtOpening);
         if (state.version >= this.#version) reads.settled();
       },
+      nothingToReport: () => {
+        // Another request may have found the Lease since.
+        if (!this.#event && !this.#lease) reads.settled();
+      },
       trouble: (outcome) => {
         this.#synced = false;
         this.#trouble = outcome;

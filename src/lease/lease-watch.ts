@@ -27,6 +27,8 @@ export interface WatchListener {
   /** Reads the current Lease and accepts it, if the watch does not start with it. */
   read(signal: AbortSignal): Promise<LeaseOutcome>;
   state(state: WatchedState): void;
+  /** That read has found no Lease. So the watch has no initial state to report, and is not late. */
+  nothingToReport(): void;
   /** The watch was interrupted and connects again. Until then, changes are not reported. */
   trouble(failure: Failure): void;
 }
@@ -138,6 +140,8 @@ export function watchLease(
   /** How to open the next connection. If undefined, use the best way that the server has not refused. */
   let next: WatchWay | undefined;
   let resume: (() => void) | undefined;
+  /** Whether the last connection ended in silence, as it does behind a proxy that buffers the stream. */
+  let wasSilent = false;
 
   const connect = async (): Promise<Ending> => {
     const way = next ?? ways.best(clock.now());
@@ -183,6 +187,10 @@ export function watchLease(
     const reader = new WatchReader(name, initial === 'told');
     // If the read has found no Lease, there is no version to compare with, so an event may be older than the read.
     let mayBeOld = initial === 'refused';
+    if (mayBeOld && !wasSilent) listener.nothingToReport();
+    // After a silence, the connection first has to show that it works: by a bookmark, if there is no event.
+    let isUnproven = mayBeOld && wasSilent;
+    wasSilent = false;
     const doubtful = (): Pick<LeaseEnding, 'way'> =>
       reader.awaitsInitialState ? { way: 'doubtful' } : {};
     // After a pause of the process, hundreds of events may come at once: one read at a time, for the latest of them.
@@ -216,6 +224,8 @@ export function watchLease(
         patience,
         read: (bytes) => {
           const state = reader.read(bytes);
+          if (isUnproven) listener.nothingToReport();
+          isUnproven = false;
           if (state && mayBeOld && state.event) {
             doubted = state;
             void lookAgain();
@@ -229,7 +239,10 @@ export function watchLease(
             error instanceof WatchError && !reader.hasRead && !isPassing(error.code);
           return { failure: failed(error), ...(isRefused ? { way: 'refused' } : doubtful()) };
         },
-        silent: () => ({ failure: undefined }),
+        silent: () => {
+          wasSilent = true;
+          return { failure: undefined };
+        },
         ended: (error) => ({ failure: error && failed(error), ...doubtful() }),
       },
       signal,

@@ -198,6 +198,34 @@ describe('a watch that is behind', () => {
 });
 
 it.each([
+  ['no-watch-list', 0, 0],
+  ['no-watch-progress', 0, 0],
+  ['no-watch-list', 1, 0],
+  ['no-watch-list', 9, 3],
+] as const)(
+  'a missing Lease is read only while its watch is silent (%s, %i silent connections)',
+  async (dialect, silent, reads) => {
+    served.handler.watchDialect = dialect;
+    const open = noted.openWatch.bind(noted);
+    let left: number = silent;
+    noted.openWatch = (...given) => {
+      if (given[1].sendInitialEvents || (left -= 1) < 0) return open(...given);
+      const body = new VirtualStream(() => undefined);
+      return Promise.resolve({ kind: 'done', body, serverTime: 0 });
+    };
+    view.startWatch();
+    for (let step = 0; step < 5; step += 1) {
+      // The server sends bookmarks only if some Lease has changed.
+      served.create(`other-${String(step)}`);
+      noted.all.length = 0;
+      await served.time.advance(45_000);
+    }
+    expect(Math.min(noted.all.length, 3)).toBe(reads);
+    view.stopWatch();
+  },
+);
+
+it.each([
   ['full', 0, 100_000],
   ['no-watch-progress', 3, 420_000],
 ] as const)(
