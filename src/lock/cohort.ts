@@ -10,7 +10,7 @@ import { heldBy, heldHere } from './held-by.ts';
 import type { Held, Hold } from './held.ts';
 import { HolderEntry } from './holder-entry.ts';
 import { LocalQueue } from './local-queue.ts';
-import { expire } from './release.ts';
+import { expire, mayRemain } from './release.ts';
 import { tryOnce } from './try-once.ts';
 import { callerHere, type Caller, type Granter, type KeptHolds, type Leave } from './until-held.ts';
 
@@ -248,7 +248,10 @@ export class Cohort implements Granter {
     let grant: Grant | undefined;
     try {
       grant = await acquire(target, giveUp.signal, data, {
-        begins: (attempt) => (asking.attempt = attempt),
+        begins: (attempt) => {
+          this.#expire(asking.attempt);
+          asking.attempt = attempt;
+        },
         step: (task) => {
           const { first } = this.#waiters;
           return first ? first.context.run(task) : task();
@@ -312,9 +315,9 @@ export class Cohort implements Granter {
     this.#expire(entry.attempt);
   }
 
-  /** Its session was lost before it had left the record. */
+  /** Removes the entry later, if its session is lost before it has left the record. */
   #expire(attempt: Attempt | undefined): void {
-    if (attempt?.state !== 'leaving') return;
+    if (!mayRemain(attempt)) return;
     const { signal } = this.#closing;
     const expired = inBackground(this.#clock, () => expire(this.target, attempt, signal));
     void this.#track(expired).then(() => this.#pump());

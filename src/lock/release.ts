@@ -4,6 +4,7 @@ import type { Failure, Outcome } from '../cluster/outcome.ts';
 import { guardRefuses } from '../cluster/principal.ts';
 import { isTemporary } from '../cluster/status-error.ts';
 import { change, type Pace } from '../lease/compare-and-swap.ts';
+import { LeaseView } from '../lease/lease-view.ts';
 import { HOLDER_PREFIX, QUEUE_PREFIX, recordIn, type LockRecord } from '../formats/record.ts';
 import { settle } from '../formats/settle.ts';
 import type { Attempt, LockTarget } from './context.ts';
@@ -66,6 +67,11 @@ export async function release(
   }
 }
 
+/** Whether the attempt is over, and a record may still name it. */
+export function mayRemain(attempt: Attempt | undefined): attempt is Attempt {
+  return attempt?.state === 'leaving' || attempt?.state === 'void';
+}
+
 /**
  * Takes an attempt of a lost session out of the record, if no waiter has done so when that is long dead. Otherwise the next
  * process that wants the lock would wait for a ttl.
@@ -75,13 +81,15 @@ export async function expire(
   attempt: Attempt,
   stop: AbortSignal,
 ): Promise<void> {
-  const { context, spec, view } = target;
+  const { context, spec, name } = target;
   const delay = 2 * attempt.session.ttl + (spec.lockDelay ?? 0);
   await pause(context.parts.clock, delay * 1_000, stop);
-  if (attempt.state !== 'leaving' || stop.aborted) return;
+  if (!mayRemain(attempt) || stop.aborted) return;
+  // A session that is not lost has told everybody that the attempt is void.
+  if (attempt.state === 'void' && !attempt.session.signal.aborted) return;
   // What was seen last may be from before the entry came into the record.
-  if (!view.synced) await view.read();
-  await release(target, attempt, stop);
+  const view = new LeaseView(context.api, name.lease, context.parts);
+  await release({ ...target, view }, attempt, stop);
 }
 
 /** Goes on after refusals, for longer than other writes do. */

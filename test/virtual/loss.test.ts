@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { firstAbort } from '../../src/base/abort.ts';
 import type { Fault } from '../sim/world/network.ts';
-import { on, rejection, sessionOf } from './world/helpers.ts';
+import type { VirtualProcess } from '../sim/world/process.ts';
+import { endOf, on, rejection, sessionOf } from './world/helpers.ts';
 import { contended, locked } from './world/locked.ts';
 import { World } from './world/world.ts';
 
@@ -179,18 +180,29 @@ describe('a session that was lost', () => {
     await time.settled(b.acquire('x'), 100);
   });
 
-  it('keeps nobody waiting for a lock that was tried when the outage began', async () => {
-    const { world, time, a, b, held } = await locked();
+  const read = async (a: VirtualProcess) =>
+    (await a.acquire('x', {}, { mode: 'shared' })).release();
+  const tried = (a: VirtualProcess) => a.tryAcquire('x');
+
+  it.each([
+    ['a try', tried, 'hang'],
+    ['a try', tried, 'fail'],
+    ['a reader', read, 'hang'],
+  ])('leaves no entry of %s that a long outage has cut off (%#)', async (_, ask, requests) => {
+    const { world, time, a, held } = await locked();
     await time.settled(held.release());
     world.injectOnce(on('a', 'create'), { kind: 'lose-answer', after: 10 });
-    const trying = rejection(a.tryAcquire('x'));
-    await time.advance(8);
-    a.host.cut = true;
-    await time.settled(trying, 4 * TTL);
+    const asking = endOf(ask(a));
+    await time.runUntil(() => world.holders('x').length > 0, 100);
+    a.host.cut = requests === 'hang';
+    const heal = a.host.cut ? undefined : world.injectEach(() => true, { kind: 'unsent' });
+    await time.advance(8 * TTL);
+    heal?.();
     a.host.cut = false;
     world.mend();
+    await time.settled(asking);
     await time.advance(4 * TTL);
-    await time.settled(b.acquire('x'), 100);
+    expect(world.store.peek('x')).toBeUndefined();
   });
 
   it('is removed in the end, however often somebody changes it meanwhile', async () => {
