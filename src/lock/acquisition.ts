@@ -29,15 +29,15 @@ const REREAD_MS = 1_000;
 /** After so many conflicts with others that enter, a process queues: then one write lets all of them in. */
 const MOST_ENTER_CONFLICTS = 2;
 
+type Step = <T>(task: () => T) => T;
+
 /** Who waits for an acquisition. */
 interface Waiting {
   /** Called with each attempt before its first request. */
   readonly begins: (attempt: Attempt) => void;
   /** Runs one step in the async context of the call that waits for it. Other calls may take its place. */
-  readonly step: <T>(task: () => T) => T;
+  readonly step?: Step;
 }
-
-const ONE_CALL: Waiting = { begins: () => undefined, step: (task) => task() };
 
 /**
  * Acquires the lock, and waits for it as long as that takes. If the session is lost meanwhile, it tries again with another.
@@ -49,7 +49,7 @@ export async function acquire(
   target: LockTarget,
   signal: AbortSignal,
   data: string | undefined,
-  { begins, step } = ONE_CALL,
+  { begins, step = (task) => task() }: Waiting,
 ): Promise<Grant> {
   for (;;) {
     const session = await unlessAborted(target.context.sessions.current(), signal);
@@ -95,7 +95,7 @@ class Acquisition {
   readonly #longQueue: LongQueue;
   readonly #trouble: Trouble;
   readonly #signal: AbortSignal;
-  readonly #step: Waiting['step'];
+  readonly #step: Step;
   readonly #notCreated: NotCreated | undefined;
   /** The uid of the record that has, or may have, an entry of this attempt. */
   #joinedUid: string | undefined;
@@ -111,7 +111,7 @@ class Acquisition {
     target: LockTarget,
     attempt: Attempt,
     signal: AbortSignal,
-    step: Waiting['step'],
+    step: Step,
     notCreated: NotCreated | undefined,
   ) {
     this.#target = target;

@@ -10,7 +10,8 @@ import type { Status, StatusOptions } from '../formats/status.ts';
 import { LeaseView } from '../lease/lease-view.ts';
 import { Trouble } from '../lease/trouble.ts';
 import { acquire } from '../lock/acquisition.ts';
-import type { LockContext, LockTarget } from '../lock/context.ts';
+import type { Attempt, LockContext, LockTarget } from '../lock/context.ts';
+import { expire, mayRemain } from '../lock/release.ts';
 import {
   changeBetween,
   membersOf,
@@ -53,6 +54,7 @@ export class Group {
   /** The record, seen as a shared lock. */
   readonly #target: LockTarget;
   readonly #trouble: Trouble;
+  /** Also those that are over, while the record may still name them. */
   readonly #memberships = new Set<EnteredMembership>();
   readonly #joining = new Set<Promise<unknown>>();
   readonly #closing = new AbortController();
@@ -188,22 +190,35 @@ export class Group {
     const closing = this.#closing.signal;
     const { signal: stop, unlink } = linked([signal, closing]);
     const unuse = this.#use(false);
+    let attempt: Attempt | undefined;
+    const begins = (next: Attempt): void => {
+      void this.#expire(attempt);
+      attempt = next;
+    };
     try {
-      const grant = await acquire(this.#target, stop, data);
+      const grant = await acquire(this.#target, stop, data, { begins });
       const membership = new EnteredMembership(this.#target, grant, metadata, () => {
-        this.#memberships.delete(membership);
+        void this.#expire(attempt).then(() => this.#memberships.delete(membership));
         unuse();
       });
       this.#memberships.add(membership);
       return membership;
     } catch (error) {
       unuse();
+      void this.#expire(attempt);
       if (closing.aborted && !signal?.aborted) throw closed();
       if (!isLeaseholdError(error, 'ABORTED')) throw error;
       throw this.#aborted('joining', signal);
     } finally {
       unlink();
     }
+  }
+
+  /** Removes the entry later, if its session is lost before it has left the record. */
+  async #expire(attempt: Attempt | undefined): Promise<void> {
+    if (!mayRemain(attempt)) return;
+    const { clock } = this.#target.context.parts;
+    await inBackground(clock, () => expire(this.#target, attempt, this.#closing.signal));
   }
 
   #aborted(what: string, signal: AbortSignal | undefined): LeaseholdError {
@@ -243,6 +258,8 @@ export class Group {
     const look = (): void => this.#look();
     const unsubscribe = [view.subscribe(look), context.deaths.subscribe(look)];
     this.refusal = undefined;
+    // A member may have left after the last watch had ended.
+    view.forget();
     view.startWatch();
     const stopping = new AbortController();
     void inBackground(context.parts.clock, () => this.#poll(stopping.signal));

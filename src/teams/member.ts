@@ -132,7 +132,10 @@ export class EnteredMembership implements Membership {
   }
 
   async #leave(): Promise<void> {
-    if (this.#hold.loss) return;
+    if (this.#hold.loss) {
+      await this.#hold.entry.takeOut();
+      return;
+    }
     this.#neighbours.stop();
     const confirmed = await this.#hold.entry.release();
     this.#observe({ type: 'member-left', group: this.group, member: this.id, confirmed });

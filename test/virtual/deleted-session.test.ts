@@ -75,6 +75,15 @@ describe('a process whose session was deleted', () => {
     await time.settled(second, 100);
   });
 
+  it.each(['leave', 'close'])('is no member of a group after its %s', async (how) => {
+    const { world, time, a } = new World();
+    const membership = await time.settled(a.groups.group('x').join());
+    deleteSessions(world, a);
+    await time.settled(firstAbort(membership.signal));
+    await time.settled(how === 'leave' ? membership.leave() : a.close());
+    expect(world.store.peek('x')).toBeUndefined();
+  });
+
   it('leaves its lock to the lock-delay', async () => {
     const { world, time, a, b } = new World();
     const ask = { mode: 'exclusive', lockDelay: 5 } as const;

@@ -180,14 +180,32 @@ describe('a session that was lost', () => {
     await time.settled(b.acquire('x'), 100);
   });
 
+  it.each(['joined', 'left'])('does not stay in a group that it has %s', async (what) => {
+    const { world, time, a } = new World();
+    const membership = await time.settled(a.groups.group('x').join());
+    a.host.cut = true;
+    if (what === 'left') void membership.leave();
+    await time.advance(4 * TTL);
+    a.host.cut = false;
+    world.mend();
+    await time.advance(2 * TTL);
+    expect(world.store.peek('x')).toBeUndefined();
+  });
+
   const read = async (a: VirtualProcess) =>
     (await a.acquire('x', {}, { mode: 'shared' })).release();
   const tried = (a: VirtualProcess) => a.tryAcquire('x');
+  const join = (a: VirtualProcess) => {
+    const giveUp = new AbortController();
+    a.host.schedule(5_000, () => giveUp.abort());
+    return a.groups.group('x').join({ signal: giveUp.signal });
+  };
 
   it.each([
     ['a try', tried, 'hang'],
     ['a try', tried, 'fail'],
     ['a reader', read, 'hang'],
+    ['a join', join, 'hang'],
   ])('leaves no entry of %s that a long outage has cut off (%#)', async (_, ask, requests) => {
     const { world, time, a, held } = await locked();
     await time.settled(held.release());

@@ -3,7 +3,7 @@ import type { Leasehold } from '../../src/api/leasehold.ts';
 import type { WatchDialect } from '../../src/testing/api-server/watches.ts';
 import { DirectNetwork } from '../../src/testing/virtual/direct-network.ts';
 import { TestProcess } from '../../src/testing/test-process.ts';
-import { Served } from '../unit/api-server-served.ts';
+import { LEASES, Served } from '../unit/api-server-served.ts';
 import { rejection } from './world/helpers.ts';
 
 const TTL = 15_000;
@@ -182,6 +182,16 @@ describe.each<[WatchDialect, Most]>([
     first.crash();
     await served.time.advance(most.death);
     expect(seen.at(-1)).toBe(1);
+  });
+
+  it('a group is observed after a member without a session has left it', async () => {
+    const group = next.leasehold.group('x');
+    const membership = await served.time.settled(group.join());
+    const [member] = await served.time.settled(group.members());
+    served.send('DELETE', `${LEASES}/${member?.session ?? ''}`);
+    await served.time.advance(TTL / 2);
+    await served.time.settled(membership.leave());
+    expect((await served.time.settled(group.observe().next())).value?.members).toEqual([]);
   });
 
   it('shards of a dead process go to the others', async () => {
