@@ -12,6 +12,8 @@ export interface Claim {
   readonly beside?: Company;
   /** Taken away by a person: until its process learns of that, only the fence protects. */
   readonly isStolen: boolean;
+  /** Counts as stolen only because a restore of etcd has brought its session back. */
+  readonly isRevived?: boolean;
   /**
    * Granted on what a person had taken away and a late request has brought back: others may have been granted
    * it between, with higher fences.
@@ -158,7 +160,7 @@ export class Claims {
   look(now: number, since: number, most: number): void {
     const newest = [...this.#standing.values()].flatMap((standing) => [...standing.newest]);
     for (const claim of [...this.#followed, ...newest]) {
-      if (!claim.isStolen || !claim.isRelied()) {
+      if (!claim.isStolen || claim.isRevived || !claim.isRelied()) {
         this.#unaware.delete(claim);
         continue;
       }

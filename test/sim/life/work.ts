@@ -43,7 +43,8 @@ async function until(
   const { host } = process;
   const end = host.now() + duration;
   let stays: boolean | undefined;
-  const isRobbed = (): boolean => process.claimOf(held)?.isStolen ?? false;
+  const claim = process.claimOf(held);
+  const isRobbed = (): boolean => claim?.isStolen === true && !claim.isRevived;
   for (;;) {
     const left = end - host.now();
     if (!held.valid) return;

@@ -323,6 +323,9 @@ export class VirtualProcess {
       get isStolen() {
         return registry.isStolen(attempt);
       },
+      get isRevived() {
+        return registry.isRevived(attempt);
+      },
       isBroughtBack: registry.wasStolen(attempt),
     };
     this.#byAttempt.set(attempt, held);

@@ -28,6 +28,7 @@ export class Registry implements Knowledge {
    */
   readonly #stolen = new Set<string>();
   readonly #everStolen = new Set<string>();
+  readonly #revived = new Set<string>();
 
   constructor(time: VirtualTime) {
     this.#time = time;
@@ -113,7 +114,14 @@ export class Registry implements Knowledge {
   renewed({ before, after }: Write): void {
     const { uid } = before?.metadata ?? {};
     const wasBlank = before && isSession(before) && isBlank(before);
-    if (uid !== undefined && wasBlank && after && !isBlank(after)) this.#stolen.add(uid);
+    if (uid === undefined || !wasBlank || !after || isBlank(after)) return;
+    this.#stolen.add(uid);
+    this.#revived.add(uid);
+  }
+
+  /** Whether its session was {@link renewed} over a revocation. Its process has no loss to notice. */
+  isRevived(attempt: string): boolean {
+    return this.#revived.has(this.#ofAttempt(attempt)?.session.uid ?? '');
   }
 
   /** Somebody has changed a Lease: what a person has taken away by that is stolen from now on. */
