@@ -5,6 +5,7 @@ import { atMostOf, hintOfSeconds, limitOf } from '../base/duration.ts';
 import { invalid, isError, LeaseholdError } from '../base/errors.ts';
 import type { Observer } from '../base/events.ts';
 import type { Parts } from '../base/parts.ts';
+import { soon } from '../base/soon.ts';
 import type { Works } from '../base/works.ts';
 import { formatMetadata } from '../formats/metadata.ts';
 import type { Status, StatusOptions } from '../formats/status.ts';
@@ -141,7 +142,9 @@ export async function untilHeld(
     let cancelTimer = (): void => undefined;
     let leave: Leave = () => undefined;
     let watch: { stop(): void } | undefined;
+    let isSettled = false;
     const settle = (): void => {
+      isSettled = true;
       cancelTimer();
       watch?.stop();
       signal?.removeEventListener('abort', onAbort);
@@ -169,6 +172,11 @@ export async function untilHeld(
     leave = granter.wait(
       caller,
       (hold) => {
+        // A listener of the event `acquired` may have aborted the wait.
+        if (isSettled) {
+          soon(() => void hold.release());
+          return;
+        }
         settle();
         resolve(hold);
       },

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import type { Observer } from '../../src/base/events.ts';
 import { on, rejection, sessionsIn, sleep } from './world/helpers.ts';
 import { locked } from './world/locked.ts';
 import { World } from './world/world.ts';
@@ -102,6 +103,16 @@ describe('a time limit', () => {
     await closing;
     expect(a.host.timers).toBe(0);
     expect(sessionsIn(world)).toEqual([]);
+  });
+
+  it('keeps no lock if a listener of its grant has given it up', async () => {
+    const { world, time } = new World();
+    const stop = new AbortController();
+    const onEvent: Observer = ({ type }) => void (type === 'acquired' && stop.abort());
+    const waiting = world.process('c', { onEvent }).acquire('x', { signal: stop.signal });
+    expect(await time.settled(rejection(waiting))).toMatchObject({ code: 'ABORTED' });
+    await time.advance(100);
+    expect(world.holders('x')).toEqual([]);
   });
 
   it('refuses a signal that is aborted already, without a request', async () => {
