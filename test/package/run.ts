@@ -8,6 +8,7 @@ import {
   globSync,
   mkdirSync,
   mkdtempDisposableSync,
+  readFileSync,
   statSync,
   writeFileSync,
 } from 'node:fs';
@@ -39,6 +40,11 @@ const bytes = globSync('node_modules/**', { cwd: project, withFileTypes: true })
   .filter((one) => one.isFile())
   .reduce((sum, { parentPath, name }) => sum + statSync(join(parentPath, name)).size, 0);
 if (bytes > MOST_BYTES) throw new Error(`${String(bytes)} bytes installed`);
+// jsep is bundled into a package that leasehold bundles.
+for (const file of ['LICENSES.txt', 'sbom.cyclonedx.json']) {
+  const text = readFileSync(join(project, 'node_modules/leasehold/dist', file), 'utf8');
+  if (!text.includes('@jsep-plugin/regex')) throw new Error(`${file} lacks the plugins of jsep`);
+}
 
 step('start leasehold dev');
 const leasehold = join(project, 'node_modules/.bin/leasehold');
@@ -62,11 +68,12 @@ try {
   run(modules, 'node', 'testing.js');
   run(modules, 'node', 'redlock.js');
 
-  step('test with Jest and jsdom');
+  step('test in jsdom, with Jest and Vitest');
   const jsdom = folder('jsdom');
-  install(jsdom, tarball, 'jest@30', 'jest-environment-jsdom@30');
+  install(jsdom, tarball, 'jest@30', 'jest-environment-jsdom@30', 'vitest@4');
   compile(jsdom, ['jsdom.test.ts'], '--module', 'commonjs', ...NODE10);
   run(jsdom, 'npx', 'jest', '--env', 'jsdom', 'jsdom.test.js');
+  run(jsdom, 'npx', 'vitest', 'run', '--globals', '--environment', 'jsdom', 'jsdom.test.ts');
 
   step('start an application of each Nest twice');
   await runNest('nest-11', '11', '--module', 'commonjs', ...NODE10);
