@@ -166,6 +166,13 @@ export function childrenOf(pid: number): number[] {
     .filter(isAlive);
 }
 
+/** The first of them. Never 0, by which a signal would go to the tests themselves. */
+export function childOf(pid: number): number {
+  const [child] = childrenOf(pid);
+  if (child === undefined) throw new Error(`process ${String(pid)} has no child`);
+  return child;
+}
+
 /** Looks until there is something to see, and resolves with it: what is neither false nor missing. */
 export async function eventually<T>(
   what: string,

@@ -2,7 +2,7 @@ import { readFileSync, rmSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
 import { afterEach, expect, test } from 'vitest';
 import { useFixture } from '../cli/fixture.ts';
-import { childrenOf, eventually, isAlive, type Program } from '../cli/program.ts';
+import { childOf, eventually, isAlive, type Program } from '../cli/program.ts';
 
 const fixture = useFixture();
 const SERVES = /^leasehold: serves orders at .*\n$/;
@@ -18,13 +18,7 @@ async function startServer(): Promise<{ program: Program; server: number }> {
   const program = fixture().serve('orders', '--ttl', '600s');
   started.push(program);
   await program.said(SERVES);
-  return { program, server: serverOf(program) };
-}
-
-function serverOf({ pid }: Program): number {
-  const [server] = childrenOf(pid);
-  if (server === undefined) throw new Error('no server runs');
-  return server;
+  return { program, server: childOf(program.pid) };
 }
 
 function allServedBy(count: number): Promise<unknown> {
@@ -44,7 +38,7 @@ test('a lock server that is killed is proven dead, and serves again', async () =
   expect(program.errors).toMatch(
     /^leasehold: the lock server has crashed .* starts again at once$/m,
   );
-  expect(serverOf(program)).not.toBe(server);
+  expect(childOf(program.pid)).not.toBe(server);
   await allServedBy(2);
   expect(await program.end()).toMatchObject({ code: 0 });
   await allServedBy(1);

@@ -3,7 +3,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { monotonic } from '../chaos/history.ts';
 import { StallWatch, stalledWithin } from '../chaos/stalls.ts';
 import { useFixture } from '../cli/fixture.ts';
-import { MAIN, childrenOf, eventually, isAlive, sayIfAlive, type Program } from '../cli/program.ts';
+import { MAIN, childOf, eventually, isAlive, sayIfAlive, type Program } from '../cli/program.ts';
 
 const fixture = useFixture();
 const TTL_MS = 15_000;
@@ -96,7 +96,7 @@ test.each([false, true])(
   async (isStuck) => {
     const lock = `stubborn-${String(isStuck)}`;
     const { program, ids } = await startStubborn(lock, SHORT_TTL_MS);
-    const [watchdog = 0] = childrenOf(program.pid);
+    const watchdog = childOf(program.pid);
     if (isStuck) process.kill(watchdog, 'SIGSTOP');
     await fixture().deleteLease(lock);
     expect(await program.finished).toMatchObject({ code: 79 });
@@ -106,7 +106,7 @@ test.each([false, true])(
 
 test('exec ends the command when the watchdog was killed, and gives the lock back', async () => {
   const { program, ids } = await startStubborn('unwatched');
-  const [watchdog = 0] = childrenOf(program.pid);
+  const watchdog = childOf(program.pid);
   process.kill(watchdog, 'SIGKILL');
   const ended = await program.finished;
   expect(ended).toMatchObject({ code: 70 });
@@ -123,8 +123,8 @@ async function startNested(
   const words = [process.execPath, MAIN, ...within, '--', 'sh', '-c', STUBBORN];
   const outer = fixture().start('exec', lock, '--ttl', '6s', '--', ...words);
   const [, ...ids] = await outer.printed(/pid (\d+) (\d+)\n/);
-  const [watchdog = 0] = childrenOf(outer.pid);
-  const [inner = 0] = childrenOf(watchdog);
+  const watchdog = childOf(outer.pid);
+  const inner = childOf(watchdog);
   const probe = `${ids.map(Number).map(sayIfAlive).join('; ')}; echo mine`;
   return { outer, inner, next: fixture().start('exec', lock, '--', 'sh', '-c', probe) };
 }
@@ -137,7 +137,7 @@ test('a command under two locks is gone before another can have the outer one', 
 
 test('nor is the outer one given back while the command of a killed inner exec runs', async () => {
   const { inner, next } = await startNested('outlived');
-  const [watchdog = 0] = childrenOf(inner);
+  const watchdog = childOf(inner);
   process.kill(watchdog, 'SIGSTOP');
   process.kill(inner, 'SIGKILL');
   expect(await next.finished).toMatchObject({ code: 0, output: 'mine\n' });
@@ -162,7 +162,7 @@ test('the watchdog does not end by the signals that are sent to everybody', asyn
   const script = 'trap "echo cleaning; exit 4" TERM; echo "pid $$"; while :; do sleep 0.05; done';
   const program = fixture().start('exec', 'everybody', '--', 'sh', '-c', script);
   const [, command] = await program.printed(/pid (\d+)/);
-  const [watchdog = 0] = childrenOf(program.pid);
+  const watchdog = childOf(program.pid);
   for (const id of [watchdog, Number(command), program.pid]) process.kill(id, 'SIGTERM');
   expect(await program.finished).toMatchObject({ code: 4 });
 });
@@ -171,8 +171,8 @@ test('Ctrl-Z suspends the command too, and it goes on together with exec', async
   const script = 'i=0; while :; do i=$((i+1)); echo "tick $i"; sleep 0.02; done';
   const program = fixture().start('exec', 'suspended', '--', 'sh', '-c', script);
   await program.printed(/tick 3\n/);
-  const [watchdog = 0] = childrenOf(program.pid);
-  const [command = 0] = childrenOf(watchdog);
+  const watchdog = childOf(program.pid);
+  const command = childOf(watchdog);
   program.child.kill('SIGTSTP');
   await eventually(
     'the stop of exec and command',

@@ -6,7 +6,7 @@ import type { ClusterAccess } from '../cluster/access.ts';
 import { applicationKubeconfig } from '../cluster/application.ts';
 import { sharedCluster } from '../cluster/shared.ts';
 import { useDirectory } from '../cli/directory.ts';
-import { Program, childrenOf, eventually, isAlive } from '../cli/program.ts';
+import { Program, childOf, eventually, isAlive } from '../cli/program.ts';
 import { client, leaseNames, readLease, type Client } from './world.ts';
 
 const APPLICATION = fileURLToPath(new URL('supervised.ts', import.meta.url));
@@ -113,7 +113,7 @@ describe('leasehold run passes the locks of a dead application on', () => {
     const held = await next.leasehold.lock('queue').acquire();
     const program = run(application('live', 'queue'));
     await program.printed(/waiting queue/);
-    const [pid = 0] = childrenOf(program.pid);
+    const pid = childOf(program.pid);
     process.kill(pid, 'SIGKILL');
     expect(await program.finished).toMatchObject({ code: 137 });
     const lease = await readLease(cluster, namespace, 'queue');
