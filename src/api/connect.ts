@@ -6,6 +6,7 @@ import { onceEach } from '../base/once-each.ts';
 import { sharedByCopies } from '../base/shared.ts';
 import { Principal } from '../cluster/principal.ts';
 import { rehearse } from '../election/rehearsal.ts';
+import { ANY_CONTAINER } from '../formats/lease.ts';
 import { logTo, warnOfSurprise } from './log.ts';
 import { fanOut } from './observers.ts';
 import { openTelemetry } from './open-telemetry.ts';
@@ -45,15 +46,19 @@ export async function connect(options: ConnectOptions = {}): Promise<Leasehold> 
   return connectTo(() => openCluster(options), options);
 }
 
-/**
- * Like {@link connect}, but for a given cluster. Checks the options before it opens the cluster.
- *
- * @param networkOf - how to connect to lock servers; by TLS if undefined
- */
+/** What only commands of leasehold say about their client. */
+export interface Purpose {
+  /** How to connect to lock servers; by TLS if undefined. */
+  readonly networkOf?: (cluster: Cluster) => Network;
+  /** Whether it holds and leads for other programs, which rely on its answers also after its death. */
+  readonly isForOthers?: boolean;
+}
+
+/** Like {@link connect}, but for a given cluster. Checks the options before it opens the cluster. */
 export async function connectTo(
   open: () => Promise<Cluster>,
   options: Omit<ConnectOptions, 'kubeconfig' | 'context' | 'namespace'>,
-  networkOf?: (cluster: Cluster) => Network,
+  { networkOf, isForOthers = false }: Purpose = {},
 ): Promise<Leasehold> {
   checkRuntime();
   checkOptions('connect', options);
@@ -71,7 +76,8 @@ export async function connectTo(
       (options.checkPermissions ?? true) &&
       (await checkPermissions(transport, namespace, untilReached({ clock, observe }, limit)));
     const claims = podClaims(await access.authorization(false));
-    const identity = withContainer(identityOf(process.env, claims, cluster, options.identity));
+    const own = identityOf(process.env, claims, cluster, options.identity);
+    const identity = { ...own, container: isForOthers ? ANY_CONTAINER : ownContainer(own) };
     const announcement = announcementOf(process.env, cluster);
     let stopListening = (): void => undefined;
     let cancelRehearsal = (): void => undefined;
@@ -124,11 +130,9 @@ function defaultConnectTimeout(): Duration {
   return process.env.KUBERNETES_SERVICE_HOST === undefined ? 0 : '30s';
 }
 
-/** Adds the container's name. Then the end of the container proves the end of this process. */
-function withContainer(identity: Identity): Identity {
-  if (!identity.owner) return identity;
-  const container = containerOf(process.env, readMounts(), identity.owner.uid);
-  return { ...identity, container };
+/** The end of this container proves the end of this process. */
+function ownContainer({ owner }: Identity): string | undefined {
+  return owner && containerOf(process.env, readMounts(), owner.uid);
 }
 
 async function observerOf(options: Pick<ConnectOptions, 'logger' | 'onEvent'>): Promise<Observer> {

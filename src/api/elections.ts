@@ -28,6 +28,7 @@ interface ElectionsContext {
   readonly announcer: Announcer | undefined;
   readonly locks: Locks;
   readonly identity: string;
+  readonly container: string | undefined;
   readonly onElection: (() => void) | undefined;
 }
 
@@ -74,11 +75,11 @@ export class Elections {
   }
 
   #create(name: LeaseName, settings: ElectionSettings): Election {
-    const { api, parts, works, status, principal } = this.#context;
+    const { api, parts, works, status, principal, container } = this.#context;
     const { announcer = SILENT, locks, onElection } = this.#context;
     if (this.#elections.size === 0 && !this.#closed) onElection?.();
     const keepListed = candidateList({ parts, locks });
-    const context = { api, parts, name, status, principal, announcer, keepListed };
+    const context = { api, parts, name, status, principal, announcer, keepListed, container };
     const election = new Election(context, works, settings);
     // It then refuses all calls.
     if (this.#closed) void election.close();

@@ -12,7 +12,7 @@ export interface Identity {
   readonly name: string;
   /** The Pod, if it is known and in the namespace of the sessions. */
   readonly owner: OwnerReference | undefined;
-  /** Name of the container in that Pod, if known. */
+  /** Name of the container in that Pod, if known; `ANY_CONTAINER` if programs in others rely on this process. */
   readonly container?: string | undefined;
 }
 

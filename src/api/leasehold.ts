@@ -132,7 +132,7 @@ export class Leasehold implements AsyncDisposable {
     this.#context = context;
     this.#locks = new Locks(context);
     const forElections = { principal, announcer, locks: this.#locks, onElection };
-    this.#elections = new Elections({ ...context, ...forElections });
+    this.#elections = new Elections({ ...context, ...forElections, container: identity.container });
     this.#groups = new Groups(context);
     this.#shards = new AllShards(context);
     this.#schedules = new Schedules(context);

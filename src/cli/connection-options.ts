@@ -1,9 +1,9 @@
 import { Option, type Command } from 'commander';
 import { SUPERVISOR_VARIABLE } from '../api/announcement.ts';
-import type { Cluster, ClusterChoice, Overrides } from '../cluster/cluster.ts';
+import type { Purpose } from '../api/connect.ts';
+import type { ClusterChoice, Overrides } from '../cluster/cluster.ts';
 import type { LeaseholdEvent } from '../base/events.ts';
 import type { ConnectOptions, Leasehold } from '../index.ts';
-import type { Network } from '../lock-server/server/network.ts';
 import { say, sayWarning, writeError } from './stderr.ts';
 
 export interface ClusterFlags extends ClusterChoice, Overrides {}
@@ -54,14 +54,13 @@ export function addConnectionOptions(command: Command): Command {
 /**
  * Connects, and prints warnings to stderr. Loads the library only here, which takes time.
  *
- * @param how.networkOf - how to connect to lock servers; by TLS if undefined
  * @param how.isSupervised - whether a supervisor may pass its locks on as soon as this process has died. It must not if they
  * are for a command, which runs on until the watchdog ends it.
  */
 export async function open(
   flags: ConnectionFlags,
   options: ConnectOptions,
-  how: { readonly networkOf?: (cluster: Cluster) => Network; readonly isSupervised?: boolean } = {},
+  how: Purpose & { readonly isSupervised?: boolean } = {},
 ): Promise<Leasehold> {
   const [{ connectTo }, { openCluster }, logging] = await Promise.all([
     import('../api/connect.ts'),
@@ -69,7 +68,7 @@ export async function open(
     loggingOf(flags),
   ]);
   if (!how.isSupervised) Reflect.deleteProperty(process.env, SUPERVISOR_VARIABLE);
-  return connectTo(() => openCluster(flags), { ...logging, ...options }, how.networkOf);
+  return connectTo(() => openCluster(flags), { ...logging, ...options }, how);
 }
 
 /** Connects to ask lock servers, also from where their Pods cannot be reached. */

@@ -6,6 +6,7 @@ import {
   statedDuration,
   takenOver,
   transferTarget,
+  withContainer,
   withLeaderLabel,
   withPrincipal,
   withPublished,
@@ -201,7 +202,7 @@ export class Campaign {
 
   #taken(lease: Lease | undefined, acquireTime: string): Lease {
     const { identity, leaseSeconds, leaderLabel, priority } = this.#candidate.settings;
-    const { api, name, principal } = this.#candidate.context;
+    const { api, name, principal, container } = this.#candidate.context;
     const isRenamed = name.lease !== name.original;
     const created = {
       metadata: {
@@ -214,7 +215,7 @@ export class Campaign {
     const taken = lease ? takenOver(lease, identity, leaseSeconds, acquireTime) : created;
     const labelled = leaderLabel ? withLeaderLabel(taken) : taken;
     return withPrincipal(
-      withPublished(labelled, { value: this.#value, priority }),
+      withPublished(withContainer(labelled, container), { value: this.#value, priority }),
       principal.value,
     );
   }

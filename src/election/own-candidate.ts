@@ -31,6 +31,8 @@ export interface ElectionContext {
   readonly principal: Principal;
   readonly announcer: Announcer;
   readonly keepListed?: KeepListed;
+  /** Where the work of this process runs, if known. */
+  readonly container?: string | undefined;
 }
 
 /**

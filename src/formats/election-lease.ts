@@ -2,6 +2,8 @@ import { parsePriority } from './candidates.ts';
 import { foreignLease } from './foreign-lease.ts';
 import { lastTermNote, type TermEnding } from './last-term.ts';
 import {
+  ANY_CONTAINER,
+  CONTAINER_ANNOTATION,
   ENABLED,
   HOLDER_PRINCIPAL_ANNOTATION,
   LEADER_LABEL_LABEL,
@@ -161,6 +163,14 @@ export function withPrincipal(lease: Lease, principal: string | undefined): Leas
   return principal === undefined
     ? lease
     : annotated(lease, { [HOLDER_PRINCIPAL_ANNOTATION]: principal });
+}
+
+/** Says whether programs in other containers rely on the leader. Otherwise a container that a person has named stays. */
+export function withContainer(lease: Lease, container: string | undefined): Lease {
+  const isForOthers = container === ANY_CONTAINER;
+  if (!isForOthers && lease.metadata.annotations?.[CONTAINER_ANNOTATION] !== ANY_CONTAINER)
+    return lease;
+  return annotated(lease, { [CONTAINER_ANNOTATION]: isForOthers ? ANY_CONTAINER : undefined });
 }
 
 /** The Lease with the label by which the operator labels the leader's Pod. */

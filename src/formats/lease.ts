@@ -48,6 +48,8 @@ export const LEASE_API_VERSION = 'coordination.k8s.io/v1';
 export const ROLE_LABEL = 'leasehold.dev/role';
 export const POD_UID_LABEL = 'leasehold.dev/pod-uid';
 export const CONTAINER_ANNOTATION = 'leasehold.dev/container';
+/** In that annotation: programs in any container rely on this process. No container has this name, so no end of one is a proof. */
+export const ANY_CONTAINER = '*';
 export const NAME_ANNOTATION = 'leasehold.dev/name';
 export const PERMITS_ANNOTATION = 'leasehold.dev/permits';
 export const VOID_ANNOTATION = 'leasehold.dev/void';

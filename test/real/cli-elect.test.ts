@@ -79,7 +79,7 @@ test('who was told to end does not stand again when the term is lost meanwhile',
 });
 
 test('a better candidate is handed over to, and describe tells of all', async () => {
-  const times = ['--lease-duration', '60s', '--renew-deadline', '50s', '--retry-period', '300ms'];
+  const times = ['--lease-duration', '20s', '--renew-deadline', '15s', '--retry-period', '300ms'];
   const stand = (identity: string, priority: string) => {
     const own = ['--identity', identity, '--priority', priority, '--value', `at ${identity}`];
     const command = ['--', 'sh', '-c', `${SHOW}; exec sleep 1000`];
@@ -142,7 +142,13 @@ test('beside a command it answers, too', async () => {
   await program.printed(/pid/);
   const [, port = ''] = await program.said(/at port (\d+)\n/);
   expect(await ask(port, '/leader')).toEqual({ status: 200, body: 'leads\n' });
+  // Programs in other containers rely on its answers, but not on those of the next leader.
+  const container = async () =>
+    (await fixture().mustLease('beside')).metadata.annotations?.['leasehold.dev/container'];
+  expect(await container()).toBe('*');
   expect(await program.goOn()).toMatchObject({ code: 6 });
+  await fixture().run('elect', 'beside', '--', 'true');
+  expect(await container()).toBeUndefined();
 });
 
 test('at an address in use it says so in one line', async () => {

@@ -48,6 +48,17 @@ async function ask(what: string, { headers = {}, body = '', to = sidecar }: Opti
   return { status: answer.statusCode, headers: answer.headers, text: told, json };
 }
 
+test('tells the operator that its own end proves nothing about its programs', async () => {
+  await ask('POST /locks/relied?id=relied');
+  await eventually('a term', async () => (await ask('GET /leader/led')).status === 200);
+  const session = (await fixture().mustLease('relied')).spec?.holderIdentity ?? '';
+  for (const name of [session, 'led']) {
+    const { annotations } = (await fixture().mustLease(name)).metadata;
+    expect(annotations).toMatchObject({ 'leasehold.dev/container': '*' });
+  }
+  await ask('DELETE /locks/relied/relied');
+});
+
 test('a program shares a lock with a Node client', async () => {
   const taken = await ask('POST /locks/shared%2Fa?id=first&metadata=%7B%22job%22%3A7%7D');
   expect(taken).toMatchObject({

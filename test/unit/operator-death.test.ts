@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { ANY_CONTAINER } from '../../src/formats/lease.ts';
 import type { Lease } from '../../src/formats/lease.ts';
 import type { Verdict } from '../../src/recovery/operator/death.ts';
 import { observedPod, type ObservedPod } from '../../src/recovery/operator/observed-pod.ts';
@@ -131,6 +132,10 @@ describe('what proves nothing', () => {
 
   it.each(Object.entries(nothing))('%s', (_, given) => {
     expect(proof(given)).toBeUndefined();
+  });
+
+  it('the end of any container, if programs in others rely on the process', () => {
+    expect(proof(pod(), session('11:00:00.500000', ANY_CONTAINER))).toBeUndefined();
   });
 
   it('a session that others own too, that nobody owns, that does not say when it began', () => {

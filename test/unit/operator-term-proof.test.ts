@@ -89,6 +89,10 @@ describe('what proves nothing about a leader', () => {
   const elected = held({ holder: `elected_${UUID}` });
   const cases: Readonly<Record<string, [Lease, ObservedPod[]]>> = {
     'a missing Pod': [held(), []],
+    'the end of the container that the Pod names, if programs in others rely on the leader': [
+      held({ annotations: { 'leasehold.dev/container': '*' } }),
+      [pod({ metadata: { annotations: { 'leasehold.dev/container': 'main' } } })],
+    ],
     'two Pods of that hostname': [
       elected,
       ['a', 'b'].map((uid) => pod({ metadata: { name: uid, uid }, spec: { hostname: 'elected' } })),

@@ -170,11 +170,12 @@ function numberOf(text: string): number {
  * locks, so missing ones are no error here.
  */
 async function openForElection(flags: ElectFlags): Promise<Leasehold> {
+  const purpose = { isForOthers: flags.http !== undefined };
   try {
-    return await open(flags, {});
+    return await open(flags, {}, purpose);
   } catch (error) {
     if (!isLeaseholdError(error, 'FORBIDDEN')) throw error;
-    return open(flags, { checkPermissions: false });
+    return open(flags, { checkPermissions: false }, purpose);
   }
 }
 

@@ -77,7 +77,8 @@ async function runSidecar(flags: SidecarFlags): Promise<number> {
     import('../sidecar/sidecar.ts'),
     import('../sidecar/http-server.ts'),
   ]);
-  const leasehold = await untilOver(open(flags, { ttl: flags.ttl }), signals.waiting);
+  const opening = open(flags, { ttl: flags.ttl }, { isForOthers: true });
+  const leasehold = await untilOver(opening, signals.waiting);
   try {
     const sidecar = new Sidecar(leasehold);
     const server = new HttpServer((...asked) => sidecar.handle(...asked), leasehold.clock);
