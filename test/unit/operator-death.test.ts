@@ -1,7 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { ANY_CONTAINER } from '../../src/formats/lease.ts';
-import type { Lease } from '../../src/formats/lease.ts';
+import { ANY_CONTAINER, type Lease } from '../../src/formats/lease.ts';
 import type { Verdict } from '../../src/recovery/operator/death.ts';
 import { observedPod, type ObservedPod } from '../../src/recovery/operator/observed-pod.ts';
 import {

@@ -108,7 +108,9 @@ describe('a time limit', () => {
   it('keeps no lock if a listener of its grant has given it up', async () => {
     const { world, time } = new World();
     const stop = new AbortController();
-    const onEvent: Observer = ({ type }) => void (type === 'acquired' && stop.abort());
+    const onEvent: Observer = ({ type }) => {
+      if (type === 'acquired') stop.abort();
+    };
     const waiting = world.process('c', { onEvent }).acquire('x', { signal: stop.signal });
     expect(await time.settled(rejection(waiting))).toMatchObject({ code: 'ABORTED' });
     await time.advance(100);
