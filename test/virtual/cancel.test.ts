@@ -105,6 +105,16 @@ describe('a time limit', () => {
     expect(sessionsIn(world)).toEqual([]);
   });
 
+  it('leaves the queue also if its first PATCH is lost', async () => {
+    const { world, time } = new World();
+    const { stop } = await heldAndAwaited(world);
+    await time.advance(100);
+    world.injectOnce(on('b', 'patch'), { kind: 'unsent' });
+    stop.abort();
+    await time.advance(1_000);
+    expect(world.queue('x')).toEqual([]);
+  });
+
   it('keeps no lock if a listener of its grant has given it up', async () => {
     const { world, time } = new World();
     const stop = new AbortController();

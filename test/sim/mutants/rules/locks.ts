@@ -222,7 +222,7 @@ export const locks: Rules = {
       [HOLDER_PREFIX + attempt.id]: null,
     `,
     replace: '[HOLDER_PREFIX + attempt.id]: null,',
-    shownBy: { scenario: 'doubt', seeds: [1, 60] },
+    shownBy: { test: 'test/virtual/cancel.test.ts' },
   },
   'guard-wants-the-record-empty': {
     rule: 'If it refuses a DELETE for a dead holder, the client removes the entries first',
