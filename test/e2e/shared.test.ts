@@ -2,6 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { load } from 'js-yaml';
 import { test } from 'vitest';
+import { installOperator } from './operator.ts';
 import { rollOut } from './rollout.ts';
 import { expectApart, turnsIn } from './succession.ts';
 import { useWorld } from './use-world.ts';
@@ -57,6 +58,8 @@ async function installPython(): Promise<void> {
 
 test('Python programs with sidecars share a lock with Node, through a rolling update and a kill', async () => {
   const { story } = world();
+  // It hears that the sidecar has ended, while the program still relies on its last answer.
+  await installOperator(world());
   await installPython();
   await world().runDeployment('node', 'share', 1);
   const [{ pod: node }] = await story.untilTold('connected');

@@ -7,7 +7,7 @@ import time
 
 from leasehold import LeaseholdError, lock
 
-HOLD_SECONDS = 2
+HOLD_SECONDS = 5
 
 
 def now() -> int:
