@@ -66,7 +66,8 @@ export async function keep(
   isOver: () => boolean = () => false,
 ): Promise<void> {
   const { lock, beside } = call;
-  const until = validUntil(claim);
+  const now = monotonic();
+  const until = validUntil(claim) ?? now;
   record({ type: 'held', call: call.call, lock, fence: String(claim.fence), beside, until });
   if (duration === 0) return;
   if (duration >= LONG_HOLD_MS) tell('holds');
@@ -91,15 +92,18 @@ async function look(
     const left = Math.min(SAMPLE_MS, end - monotonic());
     await sleep(Math.max(1, left), undefined, { signal: lost.signal }).catch(() => undefined);
     const until = validUntil(claim);
-    record({ type: 'still', call: call.call, until });
+    // A hold may have run out long before its signal says so, if this process was frozen.
+    if (until !== undefined) record({ type: 'still', call: call.call, until });
   }
 }
 
 /**
  * Valid now means: nobody else holds it until then. That is no later than what the library said, and what is recorded
  * afterwards no earlier, so that a pause in between claims less, never more.
+ *
+ * @returns undefined if it is not valid
  */
-function validUntil(claim: Claim): number {
+function validUntil(claim: Claim): number | undefined {
   const before = monotonic();
-  return before + (claim.valid ? clock.trueLength(claim.validFor) : 0);
+  return claim.valid ? before + clock.trueLength(claim.validFor) : undefined;
 }

@@ -43,8 +43,12 @@ export async function timeline(
   found.sort((a, b) => a.at - b.at);
   const middle = found.findIndex((line) => line.at >= at);
   const start = Math.max(0, middle - MOST_LINES / 2);
+  // A fault that began long before may be the reason.
   return found
-    .slice(start, start + MOST_LINES)
+    .filter(
+      ({ text }, index) =>
+        index < start + MOST_LINES && (index >= start || text.startsWith('FAULT')),
+    )
     .map((line) => `  ${(line.at - at).toFixed(1).padStart(9)}  ${line.text}`);
 }
 
