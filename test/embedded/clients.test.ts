@@ -266,7 +266,8 @@ describe.skipIf(isMissing('curl')).concurrent('the function for bash, which need
   });
 
   it('keeps the lock if a signal ends it while the command runs', async () => {
-    await runInBash(sidecar.url, 'orphan', 'sh', '-c', 'kill -USR1 $PPID; sleep 1').finished;
+    // The command reads until its input ends, which is when the script has ended.
+    await runInBash(sidecar.url, 'orphan', 'sh', '-c', 'kill -USR1 $PPID; read _').finished;
     expect((await node.lock('orphan').status()).held).toBe(true);
   });
 
