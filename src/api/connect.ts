@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
-import { limitOf, ttlSeconds, type Duration } from '../base/duration.ts';
+import { limitOf, restOf, ttlSeconds, type Duration } from '../base/duration.ts';
 import { invalid, textOf } from '../base/errors.ts';
 import type { Observer } from '../base/events.ts';
 import { onceEach } from '../base/once-each.ts';
@@ -63,6 +63,7 @@ export async function connectTo(
   checkRuntime();
   checkOptions('connect', options);
   const ttl = ttlSeconds(options.ttl ?? '15s', 'ttl');
+  const restAfter = restOf(options.restAfter);
   const limit = limitOf(options.connectTimeout ?? defaultConnectTimeout(), 'connectTimeout');
   if (options.identity === '') {
     throw invalid('identity is empty: give a name, or leave it out');
@@ -90,7 +91,7 @@ export async function connectTo(
       transport,
       { clock, random: Math.random, observe },
       {
-        ...{ namespace, identity, ttl, isPermitted, onElection, untilAllClosed },
+        ...{ namespace, identity, ttl, restAfter, isPermitted, onElection, untilAllClosed },
         ...{ principal: new Principal(claims?.uid), announcer: announcement },
         ...(networkOf ? { network: networkOf(cluster) } : {}),
       },

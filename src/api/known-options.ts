@@ -46,7 +46,7 @@ const FUNCTIONS = {
   connect: {
     ...{ kubeconfig: true, context: true, namespace: true, identity: true, ttl: true },
     ...{ logger: true, onEvent: true, checkPermissions: true, connectTimeout: true },
-    ...{ releaseOnSignals: true, releaseOnSigterm: true },
+    ...{ releaseOnSignals: true, releaseOnSigterm: true, restAfter: true },
   } satisfies Names<ConnectOptions>,
   lock: LOCK,
   readWriteLock: LOCK,

@@ -89,6 +89,8 @@ export class Leasehold implements AsyncDisposable {
       namespace: string;
       identity: Identity;
       ttl: number;
+      /** Milliseconds. */
+      restAfter?: number | undefined;
       /** Whether the permissions for Leases are known to exist. */
       isPermitted?: boolean;
       principal?: Principal;
@@ -101,7 +103,7 @@ export class Leasehold implements AsyncDisposable {
     },
     onClosed: () => void,
   ) {
-    const { namespace, identity, ttl, isPermitted, announcer, onElection } = settings;
+    const { namespace, identity, ttl, restAfter, isPermitted, announcer, onElection } = settings;
     const { principal = new Principal(), untilAllClosed = (closing: Promise<void>) => closing } =
       settings;
     this.namespace = namespace;
@@ -116,7 +118,14 @@ export class Leasehold implements AsyncDisposable {
     // If a connection is dead, a request must fail early enough to try another one within the TTL.
     const deadline = Math.max(SHORTEST_DEADLINE_MS, (ttl * 1_000) / 3);
     const api = leaseApi(requests, namespace, deadline, isPermitted);
-    const ofSessions = { ...identity, identity: identity.name, ttl, principal, announcer };
+    const ofSessions = {
+      ...identity,
+      identity: identity.name,
+      ttl,
+      restAfter,
+      principal,
+      announcer,
+    };
     this.#clientSessions = new Sessions(api, parts, seldomRenewed(ofSessions));
     const context = {
       api,

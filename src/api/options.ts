@@ -20,6 +20,11 @@ export interface ConnectOptions {
    * `docs/configuration.md`.
    */
   readonly ttl?: Duration;
+  /**
+   * The heartbeat stops when nothing has needed it for this long, or for up to twice as long. The next lock then costs one
+   * more write. At least `'1s'`; `Infinity` never stops it. The default is `'1m'`.
+   */
+  readonly restAfter?: Duration;
   /** A pino logger, or one with the same methods. Nothing is logged by default. */
   readonly logger?: EventLogger;
   /** Called with every event of locks, elections and the session. */

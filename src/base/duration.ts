@@ -40,6 +40,16 @@ export function atMostOf(duration: Duration | undefined): number | undefined {
   throw invalid('atMost has to be longer than 0');
 }
 
+/** How long a session that nobody needs goes on, in milliseconds: undefined for the default. */
+export function restOf(duration: Duration | undefined): number | undefined {
+  if (duration === undefined) return undefined;
+  const rest = limitOf(duration, 'restAfter') ?? Infinity;
+  if (rest >= UNITS.s) return rest;
+  throw invalid(
+    `restAfter is ${textOfDuration(duration)}: ${meantSeconds(duration) ?? "give at least '1s'"}`,
+  );
+}
+
 /** Converts a TTL to seconds, as Leases have only whole seconds. */
 export function ttlSeconds(duration: Duration, what: string): number {
   const seconds = milliseconds(duration, what) / 1_000;

@@ -44,6 +44,18 @@ async function working(
   return { program, left };
 }
 
+it('a heartbeat that nobody needs ends after `restAfter`', async () => {
+  const sessions = (identity: string): unknown[] =>
+    server.handler.store
+      .list('leases')
+      .filter(({ metadata }) => metadata.name?.startsWith(identity));
+  await using never = await connectToServer(server, { identity: 'never', restAfter: Infinity });
+  await using soon = await connectToServer(server, { identity: 'soon', restAfter: '1s' });
+  for (const client of [never, soon]) await client.lock('once').run(() => undefined);
+  await eventually('the end of the session', () => sessions('soon').length === 0);
+  expect(sessions('never')).toHaveLength(1);
+});
+
 describe('an application that catches nothing', () => {
   it.each([
     ['SIGTERM', 'releaseOnSigterm'],

@@ -58,6 +58,7 @@ describe('connect', () => {
     [{ ttl: '1s' }, 'INVALID_ARGUMENT'],
     [{ ttl: 2_500 }, 'INVALID_ARGUMENT'],
     [{ ttl: 'soon' }, 'INVALID_ARGUMENT'],
+    [{ restAfter: 60 }, 'INVALID_ARGUMENT'],
     [{ namespace: 'Not_A_Namespace' }, 'INVALID_ARGUMENT'],
     [{ identity: '' }, 'INVALID_ARGUMENT'],
     [{ kubeconfig: '/nonexistent/kubeconfig' }, 'CONFIGURATION'],
