@@ -2,16 +2,18 @@ import { connect, type Held, type Leasehold } from '../src/index.ts';
 import { serve } from './worker.ts';
 
 /** More would wait for the processor here, which Pods do not share with each other. */
-const atOnce = 25;
+const atOnce = 8;
 const service = process.env.LEASEHOLD_BENCH_SERVER;
 const clients: Leasehold[] = [];
 const held: Held[] = [];
+
+const lockOf = (index: number): string => `lock-${String(process.pid)}-${String(index)}`;
 
 async function each(task: (client: Leasehold, lock: string) => Promise<unknown>): Promise<void> {
   const left = clients.entries();
   const work = async (): Promise<void> => {
     for (const [index, client] of left) {
-      await task(client, `lock-${String(process.pid)}-${String(index)}`);
+      await task(client, lockOf(index));
     }
   };
   await Promise.all(Array.from({ length: atOnce }, work));
@@ -29,12 +31,20 @@ serve({
     };
     await Promise.all(Array.from({ length: atOnce }, work));
   },
-  lockOnce: () => each((client, name) => client.lock(name).run(() => undefined)),
+  /** One after the other, from now on. */
+  lockHourly() {
+    const left = clients.entries();
+    setInterval(() => {
+      const [index, client] = left.next().value ?? [];
+      void client?.lock(lockOf(index ?? 0)).run(() => undefined);
+    }, 3_600_000 / clients.length);
+  },
   hold: () =>
     each(async (client, name) => {
       const locks = service === undefined ? client : client.server(service);
       held.push(await locks.lock(name).acquire());
     }),
+  release: () => each(async () => held.pop()?.release()),
   valid: () => held.filter(({ valid }) => valid).length,
   // Nobody needs what the clients leave behind, and the release of so much takes long.
   stop: () => Promise.resolve(),

@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { ClusterAccess } from '../test/cluster/access.ts';
 import { startCluster, type Cluster } from '../test/cluster/server.ts';
 import { Servers } from './lock-server/servers.ts';
 import type { Figure } from './report.ts';
@@ -7,204 +8,191 @@ import { Site } from './site.ts';
 import { sum } from './statistics.ts';
 import type { Worker } from './worker.ts';
 
-const processes = 4;
-/** Each has up to four connections when it starts: see how many files and ports the machine has for them. */
-const clients = Number(process.argv[3] ?? 1_000);
-const windowSeconds = 30;
-/** Clients of lock servers renew their sessions so seldom. */
-const servedSeconds = 300;
+const [count = '1000', ...wanted] = process.argv.slice(3);
+const clients = Number(count);
+/** Each has up to four connections, and a process may have only so many files. */
+const clientsOfApiServer = 4_000;
 /** A session ends when nobody has used it for a minute or two. */
 const restSeconds = 125;
 /** A watch begins when a lock has been held for a second. */
 const settleSeconds = 3;
-const hourSeconds = 3_600;
+/** Clients of lock servers renew their sessions four times meanwhile, and each of their watches once. */
+const servedSeconds = 1_200;
 /** The API server compacts every five minutes what is older than that. */
 const keptSeconds = 600;
 
+const parts: Record<string, (fleet: Fleet) => Promise<Figure[]>> = {
+  async hourly(fleet) {
+    await fleet.open('15s');
+    await fleet.tell('lockHourly');
+    // Until as many sessions end as begin.
+    await sleep(restSeconds * 1_000);
+    return fleet.costs('hourly', 'that lock once an hour', 120);
+  },
+  hold15: (fleet) => holding(fleet, 15),
+  hold60: (fleet) => holding(fleet, 60),
+  async hold300(fleet) {
+    const figures = await holding(fleet, 300);
+    await fleet.tell('release');
+    await sleep(restSeconds * 1_000);
+    return [...figures, ...(await fleet.costs('idle', 'that have locked before', 100, 0))];
+  },
+  async served(fleet) {
+    await using servers = await Servers.start(fleet.site, 'fleet', 1);
+    const start = await fleet.hold('served', '15s', servers.environment);
+    const which = 'that hold a lock of a lock server';
+    const costs = await fleet.costs('served', which, servedSeconds, clients / 100);
+    const lost = await fleet.lost('served');
+    await fleet.stop();
+    return [start, ...costs, lost];
+  },
+};
+
 /**
- * What thousands of clients cost an API server and its etcd, each with a session and connections of its own. They share a few
- * processes, as so many of Node would not fit.
+ * What thousands of clients cost API servers and their etcd, each with a session and connections of its own. They share a few
+ * processes, as so many of Node would not fit. `npm run bench -- fleet 10000 hourly served` says how many, and which parts.
  */
 export async function measure(): Promise<Figure[]> {
-  // How fast etcd's file grows could not be seen if it was compacted.
-  const apiServerArguments = ['--etcd-compaction-interval=0s'];
-  await using cluster = await startCluster({ apiServerArguments });
-  await using site = await Site.on(cluster);
-  const { idle, figures } = await withDefaultTtl(cluster, site);
-  for (const kind of [longTtl, lockServer]) figures.push(...(await kind(cluster, site, idle)));
+  const names = wanted.length > 0 ? wanted : Object.keys(parts);
+  if (!(clients > 0) || names.some((name) => !(name in parts))) {
+    throw new Error(`give a number of clients, and then any of ${Object.keys(parts).join(', ')}`);
+  }
+  const figures: Figure[] = [];
+  for (const [, part] of Object.entries(parts).filter(([name]) => names.includes(name))) {
+    await using cluster = await startCluster({
+      apiServerArguments: [
+        // How fast etcd's file grows could not be seen if it was compacted.
+        '--etcd-compaction-interval=0s',
+        // Their own Leases would be counted.
+        '--feature-gates=APIServerIdentity=false,UnknownVersionInteroperabilityProxy=false',
+      ],
+    });
+    while (cluster.apiServers.length * clientsOfApiServer < clients) await cluster.addApiServer();
+    await using site = await Site.on(cluster);
+    const found = await part(new Fleet(cluster, site));
+    // At once, as a later part may fail.
+    console.error(found.map(({ name, value }) => `${name} ${value.toPrecision(4)}`).join(', '));
+    figures.push(...found);
+  }
   return figures;
 }
 
-/** Clients that lock once and rest, and then hold a lock each. */
-async function withDefaultTtl(
-  cluster: Cluster,
-  site: Site,
-): Promise<{ idle: Load; figures: Figure[] }> {
-  await using fleet = await Fleet.start(site);
-  await fleet.open('15s');
-  const once = await loadOf(cluster, async () => {
-    await fleet.tell('lockOnce');
-    await sleep(restSeconds * 1_000);
-  });
-  const idle = await loadOf(cluster, () => sleep(windowSeconds * 1_000));
-  // In an hour, each of them locks once.
-  const hourly = { ...withoutIdle(once, idle), seconds: hourSeconds };
-  await fleet.tell('hold');
-  const figures = [
-    ...figuresOf('idle', 'that have locked once, and rest; with all that the servers do', idle),
-    ...figuresOf('hourly', 'that lock once an hour', hourly),
-    ...(await holding('hold15', 'that hold a lock, TTL 15 s', cluster, fleet, idle)),
-  ];
-  return { idle, figures };
+async function holding(fleet: Fleet, ttl: number): Promise<Figure[]> {
+  const name = `hold${String(ttl)}`;
+  const start = await fleet.hold(name, `${String(ttl)}s`);
+  // Whole periods of renewal.
+  const seconds = Math.max(40, ttl / 3);
+  const costs = await fleet.costs(name, `that hold a lock, TTL ${String(ttl)} s`, seconds);
+  return [start, ...costs, await fleet.lost(name)];
 }
 
-async function longTtl(cluster: Cluster, site: Site, idle: Load): Promise<Figure[]> {
-  await using fleet = await Fleet.start(site);
-  return [
-    ...(await starting('start', cluster, fleet, '60s', idle)),
-    ...(await holding('hold60', 'that hold a lock, TTL 60 s', cluster, fleet, idle)),
-  ];
-}
+/** Clients in two processes for each API server. */
+class Fleet {
+  readonly site: Site;
+  readonly #cluster: Cluster;
+  readonly #workers: Worker[] = [];
 
-async function lockServer(cluster: Cluster, site: Site, idle: Load): Promise<Figure[]> {
-  await using servers = await Servers.start(site, 'fleet', 1);
-  await using fleet = await Fleet.start(site, servers.environment);
-  return [
-    ...(await starting('startServed', cluster, fleet, '15s', idle)),
-    ...(await holding('served', 'that hold a lock of one lock server', cluster, fleet, idle)),
-  ];
-}
-
-/** Clients in a few processes. */
-class Fleet implements AsyncDisposable {
-  readonly #workers: readonly Worker[];
-
-  private constructor(workers: readonly Worker[]) {
-    this.#workers = workers;
+  constructor(cluster: Cluster, site: Site) {
+    this.#cluster = cluster;
+    this.site = site;
   }
 
-  static async start(site: Site, environment: Record<string, string> = {}): Promise<Fleet> {
-    const all = Array.from({ length: processes }, () =>
-      site.worker('fleet-worker.ts', environment),
+  async open(ttl: string, environment: Record<string, string> = {}): Promise<void> {
+    for (const { port } of this.#cluster.apiServers.flatMap((server) => [server, server])) {
+      const all = { ...environment, KUBERNETES_SERVICE_PORT: String(port) };
+      this.#workers.push(await this.site.worker('fleet-worker.ts', all));
+    }
+    const { length } = this.#workers;
+    await Promise.all(
+      this.#workers.map((worker, index) =>
+        worker.call('open', { count: Math.floor((clients + index) / length), ttl }),
+      ),
     );
-    return new Fleet(await Promise.all(all));
   }
 
-  async open(ttl: string): Promise<void> {
-    await this.tell('open', { count: clients / processes, ttl });
+  /** All clients start at the same time, and take a lock each. */
+  async hold(name: string, ttl: string, environment?: Record<string, string>): Promise<Figure> {
+    const start = performance.now();
+    await this.open(ttl, environment);
+    await this.tell('hold');
+    const value = (performance.now() - start) / 1_000;
+    await sleep(settleSeconds * 1_000);
+    return { name: `${name}Start`, value, meaning: 'seconds until all have a lock' };
   }
 
-  async tell<T = void>(name: string, argument?: unknown): Promise<T[]> {
-    return Promise.all(this.#workers.map((worker) => worker.call<T>(name, argument)));
+  async lost(name: string): Promise<Figure> {
+    const value = clients - sum(await this.tell<number>('valid'));
+    return { name: `${name}Lost`, value, atMost: 0, meaning: 'locks that were lost' };
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
+  /** What the servers do within the next seconds, with what they do by themselves. */
+  async costs(name: string, which: string, seconds: number, most?: number): Promise<Figure[]> {
+    const before = await this.#use();
+    await sleep(seconds * 1_000);
+    const after = await this.#use();
+    const rate = (of: Exclude<keyof Use, 'at'>): number =>
+      (after[of] - before[of]) / (after.at - before.at);
+    const memory = (after.memory / 2 ** 20).toFixed(0);
+    const servers = `${String(this.#cluster.apiServers.length)} API servers with ${memory} MiB`;
+    return [
+      {
+        name: `${name}Requests`,
+        value: rate('requests'),
+        atMost: most,
+        meaning: `a second, of ${String(clients)} clients ${which}`,
+      },
+      { name: `${name}Watches`, value: after.watches, meaning: 'open watches of Leases' },
+      {
+        name: `${name}ApiServer`,
+        value: rate('apiServer') * 100,
+        meaning: `% of a core, of ${servers}`,
+      },
+      { name: `${name}Etcd`, value: rate('etcd') * 100, meaning: '% of a core' },
+      {
+        name: `${name}File`,
+        value: (rate('file') * keptSeconds) / 1e6,
+        meaning: "MB in etcd's file, which keeps ten minutes",
+      },
+    ];
+  }
+
+  async tell<T = void>(name: string): Promise<T[]> {
+    return Promise.all(this.#workers.map((worker) => worker.call<T>(name)));
+  }
+
+  async stop(): Promise<void> {
     await Promise.all(this.#workers.map((worker) => worker.stop()));
   }
+
+  async #use(): Promise<Use> {
+    const { connection, apiServers } = this.#cluster;
+    const uses = await Promise.all(
+      apiServers.map(async ({ port }) => {
+        const access = new ClusterAccess({
+          ...connection,
+          url: `https://127.0.0.1:${String(port)}`,
+        });
+        return serverUse(this.#cluster, access).finally(() => access.close());
+      }),
+    );
+    const total = (of: (use: ServerUse) => number): number => sum(uses.map(of));
+    return {
+      at: performance.now() / 1_000,
+      requests: total(({ requests }) => requests.total({ resource: 'leases' })),
+      apiServer: total(({ apiServer }) => apiServer),
+      memory: total(({ memory }) => memory),
+      watches: total(({ watches }) => watches),
+      // All of them have the same etcd.
+      etcd: total(({ etcd }) => etcd) / uses.length,
+      file: total(({ file }) => file) / uses.length,
+    };
+  }
 }
 
-/** What the servers did within some seconds. */
-interface Load extends Pick<ServerUse, 'apiServer' | 'etcd' | 'file' | 'memory' | 'watches'> {
-  readonly seconds: number;
+/** Of all servers together. */
+interface Use extends Pick<ServerUse, 'apiServer' | 'etcd' | 'file' | 'memory' | 'watches'> {
+  /** Seconds. */
+  readonly at: number;
   /** About Leases. */
   readonly requests: number;
-}
-
-async function loadOf(cluster: Cluster, work: () => Promise<unknown>): Promise<Load> {
-  const before = await serverUse(cluster);
-  const start = performance.now();
-  await work();
-  const seconds = (performance.now() - start) / 1_000;
-  const { requests, apiServer, etcd, file, memory, watches } = await serverUse(cluster);
-  return {
-    seconds,
-    requests: requests.since(before.requests).total({ resource: 'leases' }),
-    apiServer: apiServer - before.apiServer,
-    etcd: etcd - before.etcd,
-    file: file - before.file,
-    memory,
-    watches,
-  };
-}
-
-/** All clients start at the same time, and take a lock each. */
-async function starting(
-  name: string,
-  cluster: Cluster,
-  fleet: Fleet,
-  ttl: string,
-  idle: Load,
-): Promise<Figure[]> {
-  const load = await loadOf(cluster, async () => {
-    await fleet.open(ttl);
-    await fleet.tell('hold');
-  });
-  const { seconds, apiServer, etcd } = withoutIdle(load, idle);
-  return told([
-    { name, value: seconds, meaning: `seconds until ${String(clients)} clients have a lock each` },
-    {
-      name: `${name}Processor`,
-      value: apiServer + etcd,
-      meaning: 'seconds of processor time that kube-apiserver and etcd take for that',
-    },
-  ]);
-}
-
-async function holding(
-  name: string,
-  which: string,
-  cluster: Cluster,
-  fleet: Fleet,
-  idle: Load,
-): Promise<Figure[]> {
-  await sleep(settleSeconds * 1_000);
-  const seconds = name === 'served' ? servedSeconds : windowSeconds;
-  const load = await loadOf(cluster, () => sleep(seconds * 1_000));
-  const valid = sum(await fleet.tell<number>('valid'));
-  return [
-    ...figuresOf(name, which, withoutIdle(load, idle)),
-    { name: `${name}Lost`, value: clients - valid, atMost: 0, meaning: 'locks that were lost' },
-  ];
-}
-
-/** Without what the servers do by themselves. */
-function withoutIdle(load: Load, idle: Load): Load {
-  const without = (name: 'requests' | 'apiServer' | 'etcd' | 'file'): number =>
-    load[name] - (idle[name] / idle.seconds) * load.seconds;
-  return {
-    ...load,
-    requests: without('requests'),
-    apiServer: without('apiServer'),
-    etcd: without('etcd'),
-    file: without('file'),
-  };
-}
-
-function figuresOf(name: string, which: string, load: Load): Figure[] {
-  const { seconds, requests, apiServer, etcd, file, memory, watches } = load;
-  return told([
-    {
-      name: `${name}Requests`,
-      value: requests / seconds,
-      meaning: `a second, of ${String(clients)} clients ${which}`,
-    },
-    { name: `${name}Watches`, value: watches, meaning: 'open watches of Leases' },
-    {
-      name: `${name}ApiServer`,
-      value: (apiServer / seconds) * 100,
-      meaning: `% of a core; it has ${(memory / 2 ** 20).toFixed(0)} MiB`,
-    },
-    { name: `${name}Etcd`, value: (etcd / seconds) * 100, meaning: '% of a core' },
-    {
-      name: `${name}File`,
-      value: ((file / seconds) * keptSeconds) / 1e6,
-      meaning: "MB in etcd's file, which keeps ten minutes",
-    },
-  ]);
-}
-
-/** Shows them at once, as a later part may fail. */
-function told(figures: Figure[]): Figure[] {
-  console.error(figures.map(({ name, value }) => `${name} ${value.toPrecision(4)}`).join(', '));
-  return figures;
 }

@@ -44,7 +44,7 @@ const benches: Record<string, readonly [about: string, load: Load]> = {
   embedded: ['how fast the embedded API server starts', () => import('./embedded.ts')],
   sizing: ['what sessions and locks take in etcd', () => import('./sizing.ts')],
   fleet: [
-    'what thousands of clients cost an API server and its etcd, in 12 minutes',
+    'what thousands of clients cost API servers and their etcd, in 35 minutes',
     () => import('./fleet.ts'),
   ],
 };

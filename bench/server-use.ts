@@ -1,5 +1,6 @@
 import { request } from 'node:http';
 import { join } from 'node:path';
+import type { ClusterAccess } from '../test/cluster/access.ts';
 import { RequestCounts } from '../test/cluster/metrics.ts';
 import type { Cluster } from '../test/cluster/server.ts';
 
@@ -21,8 +22,12 @@ export interface ServerUse {
   readonly file: number;
 }
 
-export async function serverUse(cluster: Cluster): Promise<ServerUse> {
-  const [apiServer, etcd] = await Promise.all([cluster.metrics(), etcdMetrics(cluster)]);
+/** @param server - one of its API servers */
+export async function serverUse(
+  cluster: Cluster,
+  server: ClusterAccess = cluster,
+): Promise<ServerUse> {
+  const [apiServer, etcd] = await Promise.all([server.metrics(), etcdMetrics(cluster)]);
   return {
     requests: RequestCounts.parse(apiServer),
     watches: watchesIn(apiServer),
