@@ -17,17 +17,19 @@ export interface ApplicationSettings {
   readonly ttlSeconds: number;
   /** The name of the lock servers that have its locks. Without, they are in Leases. */
   readonly lockServers?: string;
+  /** When its daily jobs are due. */
+  readonly cron: string;
   /** Where it writes what it does. */
   readonly history: string;
 }
 
 /** Short, so that a dead leader is followed soon, but not by the stalls of a busy machine. */
 const TERM = { leaseDuration: '10s', renewDeadline: '7s', retryPeriod: '400ms' } as const;
-const DAILY = { every: '24h', atMost: '1m', catchUp: 'last' } as const;
 
 const settings = JSON.parse(process.env.APPLICATION ?? '{}') as ApplicationSettings;
 const { connect } = (await import(settings.library)) as typeof Library;
-const { kubeconfig, identity, ttlSeconds, lockServers } = settings;
+const { kubeconfig, identity, ttlSeconds, lockServers, cron } = settings;
+const DAILY = { cron, atMost: '1m', catchUp: 'last' } as const;
 const waited = new Set<string>();
 const listeners = new Set<() => void>();
 

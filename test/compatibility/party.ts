@@ -6,6 +6,7 @@ import { judge, type Checker } from '../chaos/checker.ts';
 import { merged, type RecordedProcess } from '../chaos/merge.ts';
 import { Program, eventually, type Finished } from '../cli/program.ts';
 import { Worker } from '../../bench/worker.ts';
+import { DAILY_CRON } from '../daily.ts';
 import type { ApplicationSettings, Work } from './application.ts';
 import { PACKAGES, type Version } from './builds.ts';
 
@@ -16,10 +17,10 @@ export class Application {
   readonly name: string;
   readonly #worker: Worker;
 
-  constructor(version: Version, settings: Omit<ApplicationSettings, 'library'>) {
+  constructor(version: Version, settings: Omit<ApplicationSettings, 'library' | 'cron'>) {
     this.name = settings.identity;
     const library = join(PACKAGES[version], 'dist/index.js');
-    const environment = { APPLICATION: JSON.stringify({ library, ...settings }) };
+    const environment = { APPLICATION: JSON.stringify({ library, cron: DAILY_CRON, ...settings }) };
     this.#worker = new Worker(APPLICATION, [], { ...process.env, ...environment });
   }
 

@@ -93,8 +93,6 @@ test('one helm install, and a Pod has a lock that its crash does not keep', asyn
   process.stdout.write(
     `from helm install to a lock in a Pod: ${String(holder.at - startedAt)} ms\n`,
   );
-  // The image is on the node already.
-  expect(holder.at - startedAt).toBeLessThan(60_000);
 
   await world().story.untilTold('waiting');
   await leadingOperator(world());

@@ -195,8 +195,13 @@ export class World {
     return this.#runInPod(
       pod,
       `const { readFileSync, readdirSync } = require('node:fs');
-       const parentOf = (pid) =>
-         Number(/^PPid:\\s+(\\d+)/m.exec(readFileSync('/proc/' + pid + '/status', 'utf8'))[1]);
+       const parentOf = (pid) => {
+         try {
+           return Number(/^PPid:\\s+(\\d+)/m.exec(readFileSync('/proc/' + pid + '/status', 'utf8'))[1]);
+         } catch {
+           return 0; // It has ended since.
+         }
+       };
        const program = readdirSync('/proc').map(Number).find((pid) => pid > 1 && parentOf(pid) > 1);
        console.log(Date.now());
        process.kill(program, 'SIGKILL');`,

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { HOLDER_PREFIX } from '../../src/formats/record.ts';
 import { Program, type Finished } from '../cli/program.ts';
 import { tlsNetwork } from '../../src/lock-server/server/tls-network.ts';
+import { DAILY_CRON } from '../daily.ts';
 import { seen, stands } from '../real/elections.ts';
 import { reportEnd } from '../real/kubelet.ts';
 import { OPERATOR_RULES, startSyncedOperator } from '../real/synced-operator.ts';
@@ -151,7 +152,7 @@ test('what is a steal is refused at once, and told the verb for it', async () =>
 
 test('scheduled work is run by one Pod, then by another', async () => {
   const [a, b] = await Promise.all([join(victim), join(thief)]);
-  const daily = { cron: '0 3 * * *', atMost: '1m' } as const;
+  const daily = { cron: DAILY_CRON, atMost: '1m' } as const;
   const hourly = { every: '1s', atMost: '1m' } as const;
   expect(await a.leasehold.once('report', daily).tryRun(() => 'a')).toMatchObject({ value: 'a' });
   expect(await b.leasehold.once('report', daily).tryRun(() => 'b')).toBeUndefined();
