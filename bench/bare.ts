@@ -1,13 +1,50 @@
 import { readFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { Agent, type AgentOptions, request } from 'node:https';
+import { connect } from 'node:tls';
+import { AnswerReader } from '../src/cluster/answer-reader.ts';
 import { formatEntry } from '../src/formats/entry.ts';
 import { microTime, ROLE_LABEL, type Lease } from '../src/formats/lease.ts';
 import { HOLDER_PREFIX, QUEUE_PREFIX } from '../src/formats/record.ts';
 import { lockSpec } from '../src/formats/settle.ts';
 
+const { KUBERNETES_SERVICE_HOST: host = '', KUBERNETES_SERVICE_PORT: port = '' } = process.env;
+
+const file = (name: string): string =>
+  readFileSync(`/var/run/secrets/kubernetes.io/serviceaccount/${name}`, 'utf8');
+
+/** Requests without Node's client, one after the other on one socket. It has no deadlines, and survives no failure. */
+export class BareSocket {
+  readonly #socket = connect({ host, port: Number(port), ca: file('ca.crt') }).setNoDelay();
+  readonly #headers = `host: ${host}\r\nauthorization: Bearer ${file('token').trim()}\r\ncontent-type: application/json`;
+  #read: (piece: Buffer) => void = () => undefined;
+
+  constructor() {
+    this.#socket.on('data', (piece: Buffer) => this.#read(piece));
+  }
+
+  send(method: string, path: string, body: string): Promise<string> {
+    const reader = new AnswerReader();
+    return new Promise((resolve, reject) => {
+      this.#read = (piece) => {
+        const answer = reader.read(piece);
+        if (!answer) return;
+        const text = answer.bytes.toString();
+        if (answer.status < 300) resolve(text);
+        else reject(new Error(`${method} ${path}: ${text}`));
+      };
+      const head = `${method} ${path} HTTP/1.1\r\n${this.#headers}\r\ncontent-length: ${String(body.length)}`;
+      this.#socket.write(`${head}\r\n\r\n${body}`, 'latin1');
+    });
+  }
+
+  close(): void {
+    this.#socket.destroy();
+  }
+}
+
 /**
- * The least that a request to the API server can cost in Node: text that is there already is sent
+ * The least that a request to the API server can cost with Node's client: text that is there already is sent
  * over a keep-alive connection, and the answer is read and not looked at.
  */
 export class BareClient {
@@ -18,9 +55,6 @@ export class BareClient {
 
   /** With the service account of the Pod that this process believes to run in. */
   constructor() {
-    const file = (name: string): string =>
-      readFileSync(`/var/run/secrets/kubernetes.io/serviceaccount/${name}`, 'utf8');
-    const { KUBERNETES_SERVICE_HOST: host = '', KUBERNETES_SERVICE_PORT: port = '' } = process.env;
     const options: AgentOptions = { ca: file('ca.crt'), keepAlive: true, host, port: Number(port) };
     this.#agent = new Agent(options);
     this.#watches = new Agent(options);
@@ -70,7 +104,6 @@ export class BareClient {
         headers['content-type'] = `application/${type}`;
         headers['content-length'] = Buffer.byteLength(body);
       }
-      const { host, port } = agent.options;
       request({ agent, host, port, method, path, headers }, resolve).on('error', reject).end(body);
     });
   }

@@ -1,55 +1,68 @@
+import type { Lease } from '../src/formats/lease.ts';
 import { connect } from '../src/index.ts';
-import { BareClient, lockLease } from './bare.ts';
+import { BareClient, BareSocket, lockLease } from './bare.ts';
 import { monotonic } from './statistics.ts';
 import { serve } from './worker.ts';
 
 const leasehold = await connect();
 const lock = leasehold.lock('cycle');
 const bare = new BareClient();
+const socket = new BareSocket();
 const body = JSON.stringify(lockLease('bare'));
 
-async function cycle(): Promise<number> {
-  const start = monotonic();
-  const held = await lock.acquire();
-  await held.release();
-  return monotonic() - start;
-}
+/** Each takes a lock and gives it back. */
+const ways = {
+  async ours(): Promise<void> {
+    const held = await lock.acquire();
+    await held.release();
+  },
+  async bare(): Promise<void> {
+    await bare.send('POST', bare.collection, body);
+    await bare.send('DELETE', `${bare.collection}/bare`);
+  },
+  /** What no safe lock can do without: a late DELETE must neither hang nor remove the lock of somebody else. */
+  async least(): Promise<void> {
+    const created = await socket.send('POST', `${bare.collection}?timeout=5s`, body);
+    const { uid, resourceVersion } = (JSON.parse(created) as Lease).metadata;
+    const condition = JSON.stringify({ preconditions: { uid, resourceVersion } });
+    await socket.send('DELETE', `${bare.collection}/bare?timeout=5s`, condition);
+  },
+};
 
-async function bareCycle(): Promise<number> {
-  const start = monotonic();
-  await bare.send('POST', bare.collection, body);
-  await bare.send('DELETE', `${bare.collection}/bare`);
-  return monotonic() - start;
-}
+export type Way = keyof typeof ways;
 
-/** The processor time of one of them, on average: milliseconds. */
-async function costOf(run: () => Promise<number>, times: number): Promise<number> {
-  const before = process.cpuUsage();
-  for (let turn = 0; turn < times; turn += 1) await run();
-  const { user, system } = process.cpuUsage(before);
-  return (user + system) / 1_000 / times;
-}
+const names = Object.keys(ways) as Way[];
 
 serve({
+  /** Milliseconds of each cycle. */
   async cycles(count: number) {
-    for (let warmUp = 0; warmUp < 50; warmUp += 1) {
-      await cycle();
-      await bareCycle();
+    const times: Record<Way, number[]> = { ours: [], bare: [], least: [] };
+    for (let turn = -50; turn < count; turn += 1) {
+      // Each follows each of the others equally often.
+      for (const name of turn % 2 === 0
+        ? names
+        : [...names.slice(0, 1), ...names.slice(1).reverse()]) {
+        const start = monotonic();
+        await ways[name]();
+        if (turn >= 0) times[name].push(monotonic() - start);
+      }
     }
-    const ours: number[] = [];
-    const bares: number[] = [];
-    for (let turn = 0; turn < count; turn += 1) {
-      if (turn % 2 === 0) ours.push(await cycle());
-      bares.push(await bareCycle());
-      if (turn % 2 === 1) ours.push(await cycle());
-    }
-    return { ours, bare: bares };
+    return times;
   },
+  /** The processor time of one cycle, on average: milliseconds. */
   async costs(count: number) {
-    return { ours: await costOf(cycle, count), bare: await costOf(bareCycle, count) };
+    const costs: Record<Way, number[]> = { ours: [], bare: [], least: [] };
+    for (const name of names) {
+      const before = process.cpuUsage();
+      for (let turn = 0; turn < count; turn += 1) await ways[name]();
+      const { user, system } = process.cpuUsage(before);
+      costs[name].push((user + system) / 1_000 / count);
+    }
+    return costs;
   },
   async stop() {
     await leasehold.close();
     bare.close();
+    socket.close();
   },
 });

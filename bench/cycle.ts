@@ -1,3 +1,4 @@
+import type { Way } from './cycle-worker.ts';
 import type { Figure } from './report.ts';
 import { Site } from './site.ts';
 import { median } from './statistics.ts';
@@ -10,29 +11,30 @@ const cycles = 400;
 export async function measure(): Promise<Figure[]> {
   await using site = await Site.open();
   const worker = await site.worker('cycle-worker.ts');
-  const ours: number[] = [];
-  const bare: number[] = [];
-  const costs: { ours: number; bare: number }[] = [];
+  const times: Record<Way, number[]>[] = [];
+  const costs: Record<Way, number[]>[] = [];
   for (let round = 0; round < rounds; round += 1) {
-    const times = await worker.call<{ ours: number[]; bare: number[] }>('cycles', cycles);
-    ours.push(...times.ours);
-    bare.push(...times.bare);
+    times.push(await worker.call('cycles', cycles));
     costs.push(await worker.call('costs', cycles));
   }
-  const cost = median(costs.map((one) => one.ours));
-  const bareCost = median(costs.map((one) => one.bare));
+  const overBare = (all: typeof times, way: Way, what: string): Omit<Figure, 'name'> => {
+    const [own = NaN, bare = NaN] = [way, 'bare' as const].map((name) =>
+      median(all.flatMap((one) => one[name])),
+    );
+    return { value: own / bare, meaning: `${what}: ${own.toFixed(2)} over ${bare.toFixed(2)} ms` };
+  };
   return [
     {
       name: 'ratio',
-      value: median(ours) / median(bare),
       atMost: 1,
-      meaning: `acquire + release ${median(ours).toFixed(2)} ms over CREATE + DELETE ${median(bare).toFixed(2)} ms`,
+      ...overBare(times, 'ours', 'acquire + release over CREATE + DELETE'),
     },
     {
       name: 'processor',
-      value: cost / bareCost,
       atMost: 0.78,
-      meaning: `processor time of the client for them: ${cost.toFixed(2)} over ${bareCost.toFixed(2)} ms`,
+      ...overBare(costs, 'ours', 'processor time of the client for them'),
     },
+    { name: 'least', ...overBare(times, 'least', 'only the requests of a safe lock, on a socket') },
+    { name: 'leastProcessor', ...overBare(costs, 'least', 'processor time for those') },
   ];
 }
