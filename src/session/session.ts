@@ -111,7 +111,7 @@ export class Session {
   readonly #attempts = new Map<string, Attempt>();
   /** The ids of void attempts, which each renewal tells. */
   readonly #void = new Set<string>();
-  readonly #whenUnused: (() => void)[] = [];
+  readonly #whenIdle: (() => void)[] = [];
   readonly #waits = new Map<number, () => Omit<Wait, 'number'> | undefined>();
   #told = 0;
   /** Annotations that each renewal stores. */
@@ -204,9 +204,9 @@ export class Session {
     return this.#attempts.size === 0 && this.#void.size === 0;
   }
 
-  unused(): Promise<void> {
-    if (!this.#inUse) return Promise.resolve();
-    return new Promise((resolve) => this.#whenUnused.push(resolve));
+  untilIdle(): Promise<void> {
+    if (this.idle) return Promise.resolve();
+    return new Promise((resolve) => this.#whenIdle.push(resolve));
   }
 
   /** Makes an attempt with an id that was never used before. */
@@ -299,19 +299,13 @@ export class Session {
     };
   }
 
-  get #inUse(): boolean {
-    for (const { state } of this.#attempts.values()) if (state === 'current') return true;
-    return false;
-  }
-
   /** Called by each of its attempts when that has another state. */
   changed(attempt: Attempt, why: string): void {
     const { id, state } = attempt;
     if (state !== 'leaving') this.#attempts.delete(id);
     if (state === 'void') this.#disown(id, why);
     if (state === 'gone') this.#announcer.attemptSettled(id);
-    if (this.#whenUnused.length === 0 || this.#inUse) return;
-    for (const resolve of this.#whenUnused.splice(0)) resolve();
+    if (this.idle) for (const resolve of this.#whenIdle.splice(0)) resolve();
   }
 
   #answer(challenged: string): void {

@@ -256,7 +256,7 @@ export class Sessions {
   /** Waits until all locks are released. If the session is lost, waits until work under its locks had time to stop. */
   async #untilUnused(session: Session): Promise<void> {
     const { clock } = this.#parts;
-    await unlessAborted(unlessAborted(session.unused(), session.signal), this.#closing.signal);
+    await unlessAborted(unlessAborted(session.untilIdle(), session.signal), this.#closing.signal);
     if (!session.valid) {
       const until = session.validUntil + sessionTimes(session.ttl).margin;
       await pause(clock, Math.max(0, until - clock.now()), this.#closing.signal);

@@ -142,7 +142,8 @@ describe('a CREATE that lands after its attempt was given up', () => {
 });
 
 describe('a session with too many void attempts', () => {
-  it('takes no new ones, and ends with its last lock', async () => {
+  /** With a lock of that session, and one of the next. */
+  async function replaced() {
     const { world, time, a } = new World();
     const kept = await time.settled(a.acquire('kept'));
     const stop = world.injectEach(({ verb, name }) => verb === 'create' && name === 'x', {
@@ -160,7 +161,18 @@ describe('a session with too many void attempts', () => {
       await time.advance(40);
     }
     stop();
-    const held = await time.settled(a.acquire('x'), 5_000);
+    return { world, time, a, kept, held: await time.settled(a.acquire('x'), 5_000) };
+  }
+
+  it('does not keep a client from closing in an outage', async () => {
+    const { time, a, kept } = await replaced();
+    a.host.cut = true;
+    void kept.release();
+    await expect(time.settled(a.close(), 60_000)).resolves.toBeUndefined();
+  });
+
+  it('takes no new ones, and ends with its last lock', async () => {
+    const { world, time, a, kept, held } = await replaced();
     await time.advance(20_000);
     expect(sessionsIn(world)).toHaveLength(2);
     expect([kept.valid, held.valid]).toEqual([true, true]);
