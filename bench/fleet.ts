@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { ClusterAccess } from '../test/cluster/access.ts';
 import { startCluster, type Cluster } from '../test/cluster/server.ts';
 import { Servers } from './lock-server/servers.ts';
+import { memoryOf } from './proc.ts';
 import type { Figure } from './report.ts';
 import { serverUse, type ServerUse } from './server-use.ts';
 import { Site } from './site.ts';
@@ -43,8 +44,14 @@ const parts: Record<string, (fleet: Fleet) => Promise<Figure[]>> = {
     const which = 'that hold a lock of a lock server';
     const costs = await fleet.costs('served', which, servedSeconds, clients / 100);
     const lost = await fleet.lost('served');
+    const value = memoryOf(servers.pids[0]);
     await fleet.stop();
-    return [start, ...costs, lost];
+    return [
+      start,
+      ...costs,
+      lost,
+      { name: 'servedMemory', value, meaning: 'MiB of the lock server' },
+    ];
   },
 };
 
