@@ -17,6 +17,8 @@ export interface ApplicationSettings {
   readonly ttlSeconds: number;
   /** The name of the lock servers that have its locks. Without, they are in Leases. */
   readonly lockServers?: string;
+  /** Released versions do not have it. */
+  readonly restAfter?: string;
   /** When its daily jobs are due. */
   readonly cron: string;
   /** Where it writes what it does. */
@@ -28,9 +30,10 @@ const TERM = { leaseDuration: '10s', renewDeadline: '7s', retryPeriod: '400ms' }
 
 const settings = JSON.parse(process.env.APPLICATION ?? '{}') as ApplicationSettings;
 const { connect } = (await import(settings.library)) as typeof Library;
-const { kubeconfig, identity, ttlSeconds, lockServers, cron } = settings;
+const { kubeconfig, identity, ttlSeconds, lockServers, cron, restAfter } = settings;
 const DAILY = { cron, atMost: '1m', catchUp: 'last' } as const;
 const waited = new Set<string>();
+let endedSessions = 0;
 const listeners = new Set<() => void>();
 
 /** Looks now, and after each change, until there is what is looked for. */
@@ -51,10 +54,11 @@ function changed(): void {
 }
 
 const client = await connect({
-  ...{ kubeconfig, identity, ttl: ttlSeconds * 1_000 },
+  ...{ kubeconfig, identity, ttl: ttlSeconds * 1_000, ...(restAfter && { restAfter }) },
   onEvent: (event) => {
-    if (event.type !== 'waiting') return;
-    waited.add(event.lock);
+    if (event.type === 'waiting') waited.add(event.lock);
+    else if (event.type === 'session-ended') endedSessions += 1;
+    else return;
     changed();
   },
 });
@@ -82,6 +86,8 @@ const work = {
   waits: async (name: string): Promise<void> => {
     await until(() => waited.has(name));
   },
+  /** Resolves when so many sessions of this process have ended. */
+  rests: (count: number): Promise<void> => until(() => endedSessions >= count),
   /** Resolves with what is said when somebody asks for a lock that this process holds. */
   releaseRequested: async (name: string): Promise<string> => {
     const signal = held.get(name)?.releaseRequested;

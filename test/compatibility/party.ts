@@ -76,13 +76,13 @@ export class Party implements AsyncDisposable {
     version: Version,
     identity: string,
     ttlSeconds = 15,
-    where: Pick<ApplicationSettings, 'lockServers'> = {},
+    how: Pick<ApplicationSettings, 'lockServers' | 'restAfter'> = {},
   ): Promise<Application> {
     // Those that came before may have had the same name.
     const process = `${identity}.${String(this.#histories.length)}`;
     const history = join(this.directory, `${process}.jsonl`);
     this.#histories.push({ process, history });
-    const settings = { kubeconfig: this.kubeconfig, history, ...where };
+    const settings = { kubeconfig: this.kubeconfig, history, ...how };
     const application = new Application(version, { ...settings, identity, ttlSeconds });
     this.#applications.push(application);
     await application.asks('begin');

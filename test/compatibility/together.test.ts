@@ -14,6 +14,25 @@ beforeAll(async () => {
   return () => party[Symbol.asyncDispose]();
 });
 
+it('a process whose sessions rest takes turns with one of the released version', async () => {
+  const [resting, old] = await Promise.all([
+    party.join('current', 'resting', 15, { restAfter: '1s' }),
+    party.join('released', 'awake'),
+  ]);
+  let fence = 0n;
+  for (const round of [1, 2]) {
+    const lock = `turn ${String(round)}`;
+    const first = await resting.asks('lock', lock);
+    expect(first).toBeGreaterThan(fence);
+    const next = old.asks('lock', lock);
+    await old.asks('waits', lock);
+    await resting.asks('release', lock);
+    fence = await next;
+    await resting.asks('rests', round);
+    expect(await resting.asks('tryLock', lock)).toBe(false);
+  }
+});
+
 describe.for(BOTH_WAYS)(
   'a process of the %s version, and then one of the %s',
   ([first, second]) => {
