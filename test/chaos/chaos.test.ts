@@ -17,9 +17,9 @@ function faultsOf({ faults }: Figures): number {
 
 /** How often there was what the checker has to see, or it has judged nothing. */
 function countsOf(figures: Figures): Record<string, number> {
-  const { handoffs, calms, modes } = figures;
+  const { handoffs, rests, calms, modes } = figures;
   return {
-    ...{ handoffs, calms, downgrades: modes.downgraded.holds },
+    ...{ handoffs, rests, calms, downgrades: modes.downgraded.holds },
     ...{ readersBeside: modes.read.beside ?? 0, permitsBeside: modes.permit.beside ?? 0 },
     faults: faultsOf(figures),
   };

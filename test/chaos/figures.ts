@@ -8,6 +8,8 @@ import { countOf, type Mode, type ModeCounts } from './tally.ts';
 export interface Figures {
   /** Holds that followed one of another process, and could not be beside it. */
   readonly handoffs: number;
+  /** Sessions that ended as nobody needed them. */
+  readonly rests: number;
   /** By what was asked for. */
   readonly modes: Readonly<Record<Mode, ModeCounts>>;
   readonly processes: number;
@@ -44,9 +46,9 @@ const BEFORE_MS = 100;
 /** @param checker - that has read everything */
 export function figuresOf(checker: Checker): Figures {
   const { evidence, tally, standstills } = checker;
-  const { handoffs, modes, outcomes, longestWait, losses } = tally;
+  const { handoffs, rests, modes, outcomes, longestWait, losses } = tally;
   return {
-    ...{ handoffs, modes, outcomes, longestWait, processes: evidence.processes.length },
+    ...{ handoffs, rests, modes, outcomes, longestWait, processes: evidence.processes.length },
     calms: judgedCalms(evidence).length,
     faults: countOf(evidence.faults.map(({ kind }) => kind)),
     slowestRecovery: standstills.slowest,

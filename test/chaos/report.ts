@@ -23,6 +23,7 @@ ${limits(result)}
 ## Operations
 
 ${number(figures.handoffs)} handovers between processes. The longest wait was ${seconds(figures.longestWait)}.
+${number(figures.rests)} sessions ended as nobody needed them.
 
 ${modes(figures)}
 

@@ -62,7 +62,7 @@ export async function connectPatiently(): Promise<Leasehold> {
   for (;;) {
     try {
       return await connect({
-        ...{ kubeconfig, namespace, identity, ttl: ttl * 1_000 },
+        ...{ kubeconfig, namespace, identity, ttl: ttl * 1_000, restAfter: '1s' },
         onEvent: (event) => record({ type: 'event', event: { ...event } }),
       });
     } catch (error) {

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { HttpServer } from '../../src/cli/sidecar/http-server.ts';
 import { Sidecar } from '../../src/cli/sidecar/sidecar.ts';
-import { connectPatiently, end, finishing, settings } from './self.ts';
+import { connectPatiently, end, finishing, record, settings } from './self.ts';
 
 /** What `leasehold sidecar` does, with the clocks of the program's machine, and with a history. */
 const leasehold = await connectPatiently();
@@ -9,6 +9,7 @@ const sidecar = new Sidecar(leasehold);
 const server = new HttpServer((...asked) => sidecar.handle(...asked), leasehold.clock);
 await server.listen(settings.sidecar ?? 0);
 if (!finishing.aborted) await once(finishing, 'abort');
+record({ type: 'closing' });
 await sidecar.close();
 await leasehold.close();
 await server.close();

@@ -31,7 +31,11 @@ export class Tally {
   readonly losses: Loss[] = [];
   /** Holds that followed one of another process, and could not be beside it. */
   handoffs = 0;
+  /** Sessions that ended as nobody needed them. */
+  rests = 0;
   longestWait = 0;
+  /** Sessions that were lost, and processes that close. */
+  readonly #ending = new Set<unknown>();
   readonly #holders = new Map<string, Claim>();
   readonly #open = new DefaultMap<string, Set<Claim>>(() => new Set());
 
@@ -40,6 +44,13 @@ export class Tally {
     if (line.type === 'event' && line.event.type === 'lost' && line.event.server !== undefined) {
       const reason = String(line.event.reason);
       this.losses.push({ worker: workerOf(from.process), at: line.at, reason });
+    }
+    if (line.type === 'closing') this.#ending.add(from.process);
+    if (line.type === 'event') {
+      const { type, session } = line.event;
+      if (type === 'session-lost') this.#ending.add(session);
+      const isForced = this.#ending.has(session) || this.#ending.has(from.process);
+      if (type === 'session-ended' && !isForced) this.rests += 1;
     }
     if (wait && line.type === 'wait') this.modes[modeOf(wait)].calls += 1;
     if (wait) this.longestWait = Math.max(this.longestWait, line.at - wait.at);

@@ -14,6 +14,8 @@ const LONGEST_HOLD_MS = 3_000;
 const SERVED_REST = 8;
 /** A worker keeps a lock of its own for so long, that nobody else wants. */
 const KEEP_MS = 20_000;
+const BREAK_MS = 2_500;
+const BREAK_EVERY_MS = 10_000;
 const READS = 0.6;
 const DOWNGRADES = 0.3;
 const READING: Company = { mode: 'shared' };
@@ -30,6 +32,7 @@ interface Grantor {
 const { ttl, lockServers, sidecar: port } = settings;
 /** How many callers compete inside this process. */
 const callers = lockServers ? 3 : 4;
+const firstBreak = random.between(0, BREAK_EVERY_MS);
 const sidecar = port === undefined ? undefined : new SidecarLocks(port);
 
 /** Contends for locks and an election until told to finish, and writes down what it claims. */
@@ -72,8 +75,13 @@ async function contend(locks: Locks): Promise<void> {
       else await use(lock.write, lock);
     }
     const rest = random.chance(0.7) ? random.between(0, 5) : random.between(5, 50);
-    await sleep(lockServers ? SERVED_REST * rest : rest);
+    await sleep(lockServers ? SERVED_REST * rest : Math.max(rest, leftOfBreak()));
   }
+}
+
+/** All callers pause together now and then, so that they come back about when their session ends. */
+function leftOfBreak(): number {
+  return BREAK_MS - ((performance.now() + firstBreak) % BREAK_EVERY_MS);
 }
 
 /** A program cannot ask a sidecar for several permits. */
