@@ -41,10 +41,10 @@ export interface Requests {
 
 const DEFAULT_DEADLINE_MS = 10_000;
 /**
- * A write is not sent if less than this is left until its deadline. If it timed out on the way, nobody would know whether
- * it was done, which costs more than another try.
+ * A request that had to wait for its turn is sent only if this much of its time is left, or half of it. A timeout on the way
+ * costs a connection, and leaves a write unknown. In a long queue, every request would end so.
  */
-const LEAST_FOR_WRITE_MS = 250;
+const LEAST_LEFT_MS = 1_000;
 
 /**
  * Sends requests to one API server over keep-alive connections, and returns the outcome of each. It never repeats a write
@@ -128,13 +128,14 @@ export class Transport implements Requests {
     const left = (): number => deadline - this.#clock.now();
     const lane = request.lane ?? 'requests';
     const turns = this.#turns[lane];
-    const isOver = (least = 0): boolean => left() <= least || request.signal?.aborted === true;
+    const isOver = (margin = 0): boolean => left() <= margin || request.signal?.aborted === true;
     if (isOver()) return notSent('the deadline has passed');
+    const least = Math.min(LEAST_LEFT_MS, left() / 2);
     const turn = turns.take(left(), request.signal);
     if (!(await turn)) return notSent('the deadline has passed');
     try {
-      const isLateWrite = turn !== true && lane === 'requests' && request.method !== 'GET';
-      if (isOver(isLateWrite ? LEAST_FOR_WRITE_MS : 0)) return notSent('the deadline has passed');
+      const hasWaited = turn !== true && lane === 'requests';
+      if (isOver(hasWaited ? least : 0)) return notSent('the deadline has passed');
       return await this.#once<T>(request, left(), refusedCredentials);
     } finally {
       turns.end();

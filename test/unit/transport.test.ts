@@ -8,7 +8,7 @@ import { listen, transportTo } from './local-server.ts';
 
 const STANDING = { now: () => 0, wall: () => 0, schedule: () => () => undefined };
 
-it('sends no write whose turn comes so late that its outcome would not be known', async () => {
+it('sends nothing whose turn comes so late that it would time out on the way', async () => {
   const answers: ServerResponse[] = [];
   const arrived = Promise.withResolvers<undefined>();
   const server = createServer((_, answer) => {
@@ -22,10 +22,10 @@ it('sends no write whose turn comes so late that its outcome would not be known'
     transport.request({ method: 'POST', path: '/leases', body: {}, deadline });
   const early = Array.from({ length: MOST_SOCKETS.requests }, () => post(10_000));
   await arrived.promise;
-  const late = post(1_000);
-  now = 900;
+  const late = [post(2_000), transport.request({ method: 'GET', path: '/x', deadline: 2_000 })];
+  now = 1_500;
   for (const answer of answers) answer.writeHead(201).end('{}');
-  expect(await late).toMatchObject({ kind: 'unknown', sent: false });
+  for (const one of late) expect(await one).toMatchObject({ kind: 'unknown', sent: false });
   expect((await Promise.all(early)).every(({ kind }) => kind === 'done')).toBe(true);
   expect(answers).toHaveLength(MOST_SOCKETS.requests);
 });

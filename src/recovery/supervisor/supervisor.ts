@@ -173,7 +173,8 @@ export class Supervisor {
         `it used the API server ${process.server}, but leasehold run finds ${access.server}; give both the same kubeconfig`,
       );
     }
-    return { api: leaseApi(transport, process.namespace, REQUEST_DEADLINE_MS), clock };
+    const api = leaseApi(transport, process.namespace, REQUEST_DEADLINE_MS);
+    return { api, clock, patience: LONGEST_RECLAIM_MS };
   }
 
   /** Loads, compiles and connects in advance, so that the release of locks is fast. */
