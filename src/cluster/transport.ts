@@ -125,18 +125,20 @@ export class Transport implements Requests {
     deadline: number,
     refusedCredentials: boolean,
   ): Promise<Outcome<T>> {
-    const left = (): number => deadline - this.#clock.now();
     const lane = request.lane ?? 'requests';
     const turns = this.#turns[lane];
-    const isOver = (margin = 0): boolean => left() <= margin || request.signal?.aborted === true;
-    if (isOver()) return notSent('the deadline has passed');
-    const least = Math.min(LEAST_LEFT_MS, left() / 2);
-    const turn = turns.take(left(), request.signal);
+    const isOver = (left: number): boolean => left <= 0 || request.signal?.aborted === true;
+    const given = deadline - this.#clock.now();
+    if (isOver(given)) return notSent('the deadline has passed');
+    const turn = turns.take(given, request.signal);
     if (!(await turn)) return notSent('the deadline has passed');
     try {
-      const hasWaited = turn !== true && lane === 'requests';
-      if (isOver(hasWaited ? least : 0)) return notSent('the deadline has passed');
-      return await this.#once<T>(request, left(), refusedCredentials);
+      const left = deadline - this.#clock.now();
+      if (isOver(left)) return notSent('the deadline has passed');
+      if (turn !== true && lane === 'requests' && left <= Math.min(LEAST_LEFT_MS, given / 2)) {
+        return notSent('earlier requests of this process took too long');
+      }
+      return await this.#once<T>(request, left, refusedCredentials);
     } finally {
       turns.end();
     }
