@@ -11,20 +11,24 @@ export function fanOut(
   const [only] = observers;
   if (!only) return () => undefined;
   let reported = false;
-  const tell = async (observe: Hook, event: LeaseholdEvent): Promise<void> => {
+  const report = (error: unknown, event: LeaseholdEvent): void => {
+    if (reported) return;
+    reported = true;
     try {
-      await observe(event);
-    } catch (error) {
-      if (reported) return;
-      reported = true;
-      try {
-        onFailure(error, event);
-      } catch {
-        // The function that reports errors has failed itself.
-      }
+      onFailure(error, event);
+    } catch {
+      // The function that reports errors has failed itself.
     }
   };
   return (event) => {
-    for (const observe of observers) void tell(observe, event);
+    for (const observe of observers) {
+      try {
+        const told = observe(event);
+        if (told !== undefined)
+          Promise.resolve(told).catch((error: unknown) => report(error, event));
+      } catch (error) {
+        report(error, event);
+      }
+    }
   };
 }

@@ -1,5 +1,13 @@
-/** Node's own function, as a test may replace the global one by a fake. */
+import { setImmediate } from 'node:timers';
+
+/** Node's own functions, as a test may replace the global ones by fakes. */
 const nextTick = process.nextTick.bind(process);
+const immediate = setImmediate;
+
+/** Calls `task` when all sockets on which something has arrived have been read. */
+export function afterReads(task: () => void): void {
+  immediate(task);
+}
 
 /** Calls `task` when the current code and all that follows from it at this moment is done. */
 export function atLast(task: () => void): void {

@@ -111,7 +111,7 @@ export class Lock {
    * `NAMESPACE_TERMINATING` or `API_ERROR`. Retries while the API server cannot be reached.
    */
   async acquire(options: AcquireOptions = {}): Promise<Held> {
-    return this.acquireBeside([], options);
+    return await this.acquireBeside([], options);
   }
 
   /**
@@ -119,7 +119,7 @@ export class Lock {
    * @param acquired - holds that the same call has acquired, and releases if it fails
    */
   acquireBeside(acquired: readonly Held[], options: AcquireOptions): Promise<Held> {
-    return untilHeld(this.#backend, options, { ...this.#wanted(options), acquired });
+    return untilHeld(this.#backend, options, this.#wanted(options, acquired));
   }
 
   /**
@@ -163,8 +163,8 @@ export class Lock {
     return this.#backend.status(options);
   }
 
-  #wanted({ reentrant = false }: TryOptions) {
-    return { what: `lock ${this.name}`, outer: () => this.#outer(reentrant) };
+  #wanted({ reentrant = false }: TryOptions, acquired: readonly Held[] = []) {
+    return { what: `lock ${this.name}`, outer: () => this.#outer(reentrant), acquired };
   }
 
   /** The hold of the `run` call around this one, to be shared; undefined if there is none. */

@@ -52,7 +52,7 @@ export abstract class ProcessHold {
   /** For events: which lock it is, and where. */
   get about(): { lock: string; server?: string; attempt: string } {
     const { name: lock, server, id: attempt } = this;
-    return { lock, ...(server === undefined ? {} : { server }), attempt };
+    return server === undefined ? { lock, attempt } : { lock, server, attempt };
   }
 
   /** Lets a caller hold by it. The hold `before` ends when this one begins. */

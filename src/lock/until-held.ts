@@ -118,8 +118,10 @@ interface Wanted {
 /**
  * Waits until the caller holds the lock, or gives up. The promise rejects only when the process has left the queue: the
  * program may end after the error, and a lock that is granted to it then would be taken for a ttl.
+ *
+ * @throws LeaseholdError at once, if the options are wrong or the call would wait for itself
  */
-export async function untilHeld(
+export function untilHeld(
   backend: LockBackend,
   options: WaitOptions,
   wanted: Wanted,
@@ -128,8 +130,8 @@ export async function untilHeld(
   const { what, acquired } = wanted;
   const limit = limitOf(timeout);
   const { caller, atMost, outer } = begin(backend, options, wanted);
-  if (outer) return outer;
-  const held = await new Promise<Held>((resolve, reject) => {
+  if (outer) return Promise.resolve(outer);
+  const granted = new Promise<Held>((resolve, reject) => {
     if (signal?.aborted) throw aborted(what, signal);
     const kept = keptHolds(detectDeadlock, acquired);
     const granter = backend.granter();
@@ -186,7 +188,7 @@ export async function untilHeld(
       },
     );
   });
-  return heldAtMost(held, atMost);
+  return atMost === undefined ? granted : granted.then((held) => heldAtMost(held, atMost));
 }
 
 /** Tries once, until the caller gives up. If it is granted the lock after that, the lock is released. */
@@ -232,7 +234,9 @@ function keptHolds(
   detectDeadlock: DetectDeadlock = false,
   acquired: readonly Held[] = [],
 ): readonly KeptHolds[] {
-  const around = [...(inside.getStore()?.values() ?? [])];
+  const outer = inside.getStore();
+  if (!outer && !detectDeadlock && acquired.length === 0) return [];
+  const around = [...(outer?.values() ?? [])];
   const named = typeof detectDeadlock === 'object' ? detectDeadlock.holding : [];
   const all: readonly KeptHolds[] = detectDeadlock
     ? [{ kind: 'yields', holds: holdsOf([...around, ...named, ...acquired]) }]

@@ -1,6 +1,7 @@
 import { createServer } from 'node:net';
 import { connect } from 'node:tls';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { Lines } from '../../src/lock-server/server/messages.ts';
 import { tlsNetwork } from '../../src/lock-server/server/tls-network.ts';
 import { listen } from './local-server.ts';
 
@@ -27,6 +28,35 @@ describe('the connections of lock servers', () => {
     await closed.promise;
     socket.destroy();
     listening.close();
+  });
+
+  it('pass on what a client gathers in its order, without waiting for more', async () => {
+    const said = ['one\n', 'two\nthree\n', 'fünf\n'];
+    let heard = '';
+    const all = Promise.withResolvers<string>();
+    const listening = await tlsNetwork({ port: 0, host: '127.0.0.1' }).listen(() => ({
+      ...silent,
+      received(text) {
+        heard += text;
+        if (heard.length >= said.join('').length) all.resolve(heard);
+      },
+    }));
+    const opened = (): void => said.forEach((text) => channel.write(text));
+    const channel = tlsNetwork().dial(listening, { ...silent, opened });
+    expect(await all.promise).toBe(said.join(''));
+    channel.destroy();
+    listening.close();
+  });
+
+  it('are read as the same lines wherever they are cut, unless one is too long', () => {
+    const text = 'one\n\nthree\nfo';
+    for (let cut = 0; cut <= text.length; cut += 1) {
+      const read = (lines: Lines) =>
+        [text.slice(0, cut), text.slice(cut)].flatMap((piece) => lines.push(piece));
+      expect(read(new Lines(5))).toEqual(['one', '', 'three']);
+      expect(read(new Lines(4))).toContain(undefined);
+    }
+    expect(new Lines(4).push('endless')).toBeUndefined();
   });
 
   const silent = { received: () => undefined, closed: () => undefined };

@@ -14,6 +14,8 @@ const COUNTS = 0.8;
 const TRY_PATIENCE_MS = 5_000;
 
 const CLOSE_MS = 1_000;
+/** Once a map is old, V8 keeps its deleted entries until a full collection. Copying these costs a fifth of a busy client's time. */
+const FRESH_MAP_AFTER = 64;
 
 /**
  * What this process wants and holds in one partition of a service, and how far it may rely on that. It is attached to the
@@ -24,7 +26,9 @@ export class Seat {
   readonly service: Service;
   /** The connection to the server that owns the partition, if one does. */
   link: Link | undefined;
-  readonly #wants = new Map<number, Want>();
+  #wants = new Map<number, Want>();
+  /** How many have ended since that map was made. */
+  #ended = 0;
   #detachedAt = -Infinity;
   #epoch = 0;
   #helloAt = 0;
@@ -396,6 +400,11 @@ export class Seat {
   #over(want: Want, confirmed: boolean): void {
     want.state = 'over';
     this.#wants.delete(want.number);
+    this.#ended += 1;
+    if (this.#ended > FRESH_MAP_AFTER + this.#wants.size) {
+      this.#wants = new Map(this.#wants);
+      this.#ended = 0;
+    }
     want.onOver?.(confirmed);
   }
 

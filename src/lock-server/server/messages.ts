@@ -178,10 +178,16 @@ export class Lines {
 
   /** @returns undefined if a line is too long */
   push(text: string): readonly string[] | undefined {
-    const lines = (this.#rest + text).split('\n');
-    this.#rest = lines.pop() ?? '';
-    const most = this.#most;
-    if (this.#rest.length > most || lines.some(({ length }) => length > most)) return undefined;
-    return lines;
+    const lines: string[] = [];
+    let start = 0;
+    for (let end = text.indexOf('\n'); end !== -1; end = text.indexOf('\n', start)) {
+      const line = this.#rest + text.slice(start, end);
+      if (line.length > this.#most) return undefined;
+      lines.push(line);
+      this.#rest = '';
+      start = end + 1;
+    }
+    this.#rest += text.slice(start);
+    return this.#rest.length > this.#most ? undefined : lines;
   }
 }

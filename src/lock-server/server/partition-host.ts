@@ -333,8 +333,9 @@ export class Host implements ConnectionOwner {
     switch (message[0]) {
       case 'get':
       case 'try': {
-        const [kind, , ...ask] = message;
-        partition.get(session, ask, kind === 'try');
+        // A rest element takes as long as the grant.
+        const [kind, , id, name, mode, weight, of, data] = message;
+        partition.get(session, [id, name, mode, weight, of, data], kind === 'try');
         break;
       }
       case 'free':

@@ -4,6 +4,7 @@ import { networkInterfaces } from 'node:os';
 import type { Duplex } from 'node:stream';
 import { StringDecoder } from 'node:string_decoder';
 import { builtins } from '../../base/builtins.ts';
+import { afterReads } from '../../base/soon.ts';
 import { createServingCertificate } from '../../base/certificates.ts';
 import { formatAddress, parseAddress } from './address.ts';
 import type { Channel, ChannelListener, Endpoint, Listening, Network } from './network.ts';
@@ -76,7 +77,7 @@ export function dial(
       socket.destroy(new Error(`another server answers there, or a service mesh: ${SEE_MESHES}`));
   });
   socket.once('close', () => clearTimeout(timer));
-  return channelOf(socket, (why) => {
+  const channel = channelOf(socket, (why) => {
     const isTold = !isCut || why === noAnswer;
     listener.closed(
       isTold
@@ -84,6 +85,19 @@ export function dial(
         : `cut off before TLS began, by another program at that port (look at --advertise) or by a service mesh: ${SEE_MESHES}`,
     );
   });
+  return Object.assign(channel, { write: (text: string) => writeGathered(socket, text) });
+}
+
+/**
+ * Several messages at once show that many callers are at work. Answers of other servers will make them send more, and one write
+ * is cheaper than two. Not for servers: nothing may come between their check of ownership and their write.
+ */
+function writeGathered(socket: TLSSocket, text: string): void {
+  if (socket.writableCorked === 0 && text.indexOf('\n') < text.length - 1) {
+    socket.cork();
+    afterReads(() => socket.uncork());
+  }
+  socket.write(text);
 }
 
 async function listen(
