@@ -133,6 +133,11 @@ export class FaultScheduler {
   async #begin(kind: FaultKind): Promise<void> {
     const [family = ''] = kind.split('-');
     if (family === 'kill') return this.#kill(kind);
+    if (kind === 'host-kill-with-client') {
+      const ofClient = this.#random.pick(['kill', 'kill-with-supervisor'] as const);
+      await Promise.all([this.#kill(ofClient), this.#hurtLockServer(kind)]);
+      return;
+    }
     if (family === 'freeze') return this.#freeze();
     if (family === 'clock') {
       this.#jump();
@@ -254,7 +259,10 @@ export class FaultScheduler {
     if (kind === 'host-update') await servers.update();
     else if (kind === 'host-freeze') {
       await server.freeze(() => this.#pause(this.#length(server, 0.1, 4)));
-    } else if (kind === 'host-kill') {
+    } else if (
+      kind === 'host-kill' ||
+      (kind === 'host-kill-with-client' && this.#random.chance(0.5))
+    ) {
       this.faults.push({ kind, target, at, until: at });
       return server.crash();
     } else {
