@@ -16,7 +16,7 @@ interface Hold {
 
 /** What has happened since the last call. */
 export interface Told {
-  /** Milliseconds that the longest wait for a free lock took. */
+  /** Milliseconds that the longest wait for a free lock, or for its release, took. */
   readonly longest: number;
   /** Of the locks that are held all the time. */
   readonly lost: number;
@@ -70,7 +70,10 @@ export function steady(
       const held = await insist(() => acquire(name));
       longest = Math.max(longest, monotonic() - start);
       askedAt.set(name, start);
+      // The server may as well die now: then this caller would not see the wait for the next one.
+      const releasedAt = monotonic();
       await insist(() => held.release());
+      longest = Math.max(longest, monotonic() - releasedAt);
       await sleep(pauseMilliseconds);
     }
   };
