@@ -1,41 +1,75 @@
-import type { Endpoint } from '../../src/lock-server/server/network.ts';
+import { atLast } from '../../src/base/soon.ts';
+import { ENOUGH, Lines, partitionOf } from '../../src/lock-server/server/messages.ts';
+import type { Channel, Endpoint } from '../../src/lock-server/server/network.ts';
 import { dial, tlsNetwork } from '../../src/lock-server/server/tls-network.ts';
 import { serve } from '../worker.ts';
-import { oneByOne } from './pairs.ts';
+import { crowd, oneByOne } from './pairs.ts';
 
-// What two messages cost between two processes of Node with TLS: each is answered at once, and nobody looks at it.
+// What the messages of a free lock cost between processes of Node. Each is answered at once: nobody keeps or checks anything.
 
-let answered: () => void = () => undefined;
+type Message = readonly [kind: string, partition: number, id: number, ...more: unknown[]];
+type Send = (message: Message) => void;
+
+const servers: Send[] = [];
+const waiting = new Map<number, () => void>();
+let ids = 0;
+
+/** Sends the messages of one moment together. */
+function sender(channel: Channel): Send {
+  let out = '';
+  const flush = (): void => {
+    if (out !== '') channel.write(out);
+    out = '';
+  };
+  return (message) => {
+    if (out === '') atLast(flush);
+    out += `${JSON.stringify(message)}\n`;
+    if (out.length >= ENOUGH) flush();
+  };
+}
+
+function listener(take: Send) {
+  const lines = new Lines();
+  return {
+    received(text: string): void {
+      for (const line of lines.push(text) ?? []) take(JSON.parse(line) as Message);
+    },
+    closed: () => undefined,
+  };
+}
+
+function ask(message: Message): Promise<void> {
+  servers[message[1] % servers.length]?.(message);
+  return new Promise((resolve) => waiting.set(message[2], resolve));
+}
+
+async function pair(name: string): Promise<void> {
+  const [partition, id] = [partitionOf(name), (ids += 1)];
+  await ask(['get', partition, id, name, 'exclusive', 1, 1, null]);
+  await ask(['free', partition, id]);
+}
 
 serve({
   async listen(): Promise<Endpoint> {
-    const { address, key } = await tlsNetwork({ port: 0, host: '127.0.0.1' }).listen((channel) => ({
-      received: (text) => channel.write(text),
-      closed: () => undefined,
-    }));
+    const { address, key } = await tlsNetwork({ port: 0, host: '127.0.0.1' }).listen((channel) => {
+      const send = sender(channel);
+      return listener(([kind, partition, id]) =>
+        send(kind === 'get' ? ['got', partition, id, 31_000_000, id] : ['freed', partition, id]),
+      );
+    });
     return { address, key };
   },
 
-  async oneByOne({ endpoint, pairs }: { endpoint: Endpoint; pairs: number }) {
-    const opened = Promise.withResolvers<undefined>();
-    const channel = dial(endpoint, {
-      opened: () => opened.resolve(undefined),
-      received: () => answered(),
-      closed: () => undefined,
-    });
-    await opened.promise;
-    const ask = (name: string): Promise<void> =>
-      new Promise((resolve) => {
-        answered = resolve;
-        channel.write(`${name}\n`);
+  connect: (endpoint: Endpoint) =>
+    new Promise((opened) => {
+      const answers = listener(([, , id]) => {
+        waiting.get(id)?.();
+        waiting.delete(id);
       });
-    const times = await oneByOne(async (name) => {
-      await ask(name);
-      await ask(name);
-    }, pairs);
-    channel.end();
-    return times;
-  },
+      servers.push(sender(dial(endpoint, { ...answers, opened: () => opened(true) })));
+    }),
 
+  oneByOne: (pairs: number) => oneByOne(pair, pairs),
+  crowd: (milliseconds: number) => crowd(pair, milliseconds),
   stop: () => Promise.resolve(),
 });
