@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { Agent, type AgentOptions, request } from 'node:https';
-import { connect } from 'node:tls';
+import { connect, type TLSSocket } from 'node:tls';
 import { AnswerReader } from '../src/cluster/answer-reader.ts';
 import { formatEntry } from '../src/formats/entry.ts';
 import { microTime, ROLE_LABEL, type Lease } from '../src/formats/lease.ts';
-import { HOLDER_PREFIX, QUEUE_PREFIX } from '../src/formats/record.ts';
-import { lockSpec } from '../src/formats/settle.ts';
+import { HOLDER_PREFIX, parseRecord, QUEUE_PREFIX } from '../src/formats/record.ts';
+import { lockSpec, settle, settledLease } from '../src/formats/settle.ts';
 
 const { KUBERNETES_SERVICE_HOST: host = '', KUBERNETES_SERVICE_PORT: port = '' } = process.env;
 
@@ -15,15 +15,16 @@ const file = (name: string): string =>
 
 /** Requests without Node's client, one after the other on one socket. It has no deadlines, and survives no failure. */
 export class BareSocket {
-  readonly #socket = connect({ host, port: Number(port), ca: file('ca.crt') }).setNoDelay();
-  readonly #headers = `host: ${host}\r\nauthorization: Bearer ${file('token').trim()}\r\ncontent-type: application/json`;
+  #socket: TLSSocket | undefined;
+  readonly #headers = `host: ${host}\r\nauthorization: Bearer ${file('token').trim()}`;
   #read: (piece: Buffer) => void = () => undefined;
 
-  constructor() {
-    this.#socket.on('data', (piece: Buffer) => this.#read(piece));
-  }
-
-  send(method: string, path: string, body: string): Promise<string> {
+  send(method: string, path: string, body: string, type = 'json'): Promise<string> {
+    // Only now: the API server closes a connection that begins with silence.
+    const socket = (this.#socket ??= connect({ host, port: Number(port), ca: file('ca.crt') })
+      .setNoDelay()
+      .on('data', (piece: Buffer) => this.#read(piece)));
+    if (socket.destroyed) throw new Error('the API server has closed the connection');
     const reader = new AnswerReader();
     return new Promise((resolve, reject) => {
       this.#read = (piece) => {
@@ -33,13 +34,13 @@ export class BareSocket {
         if (answer.status < 300) resolve(text);
         else reject(new Error(`${method} ${path}: ${text}`));
       };
-      const head = `${method} ${path} HTTP/1.1\r\n${this.#headers}\r\ncontent-length: ${String(body.length)}`;
-      this.#socket.write(`${head}\r\n\r\n${body}`, 'latin1');
+      const head = `${method} ${path} HTTP/1.1\r\n${this.#headers}\r\ncontent-type: application/${type}\r\ncontent-length: ${String(body.length)}`;
+      socket.write(`${head}\r\n\r\n${body}`, 'latin1');
     });
   }
 
   close(): void {
-    this.#socket.destroy();
+    this.#socket?.destroy();
   }
 }
 
@@ -109,21 +110,33 @@ export class BareClient {
   }
 }
 
+const session = 'pod-1-1f9a3c21';
+const entry = {
+  session,
+  sessionUid: '0d6c2c9c-5a11-4a8a-9f2e-3c2f2d1b7a55',
+  ttl: 15,
+  mode: 'exclusive',
+  since: '2026-01-01T00:00:00.000000Z',
+} as const;
+
+/** The annotation of a waiter. They get the lock in the order of their numbers. */
+export function queued(number: number): Record<string, string> {
+  const seen = BigInt(81_240 + number);
+  return { [`${QUEUE_PREFIX}c01dbe77-${String(number)}`]: formatEntry({ ...entry, seen }) };
+}
+
+/** The body of the PUT by which the holder of this lock passes it to the first waiter. */
+export function handover({ metadata: { managedFields: _, ...metadata }, ...rest }: Lease): string {
+  const record = parseRecord({ ...rest, metadata });
+  const settlement = settle(record, () => false, record.holders[0]?.id);
+  if (settlement.action !== 'write') throw new Error(`nobody waits for ${metadata.name}`);
+  return JSON.stringify(settledLease(record, settlement, microTime(Date.now())));
+}
+
 /** A Lease of the size of a lock that somebody holds and, unless told, nobody waits for. */
 export function lockLease(name: string, waiters = 0): Lease {
-  const session = 'pod-1-1f9a3c21';
-  const sessionUid = '0d6c2c9c-5a11-4a8a-9f2e-3c2f2d1b7a55';
-  const since = '2026-01-01T00:00:00.000000Z';
-  const entry = { session, sessionUid, ttl: 15, mode: 'exclusive', since } as const;
-  const annotations: Record<string, string> = {
-    [`${HOLDER_PREFIX}1f9a3c21-17`]: formatEntry(entry),
-  };
-  for (let waiter = 0; waiter < waiters; waiter += 1) {
-    annotations[`${QUEUE_PREFIX}c01dbe77-${String(waiter)}`] = formatEntry({
-      ...entry,
-      seen: 81240n,
-    });
-  }
+  const annotations = { [`${HOLDER_PREFIX}1f9a3c21-17`]: formatEntry(entry) };
+  for (let waiter = 0; waiter < waiters; waiter += 1) Object.assign(annotations, queued(waiter));
   return {
     apiVersion: 'coordination.k8s.io/v1',
     kind: 'Lease',

@@ -13,20 +13,24 @@ export async function measure(): Promise<Figure[]> {
   const workers = await Promise.all(
     Array.from({ length: most }, () => site.worker('primitives-worker.ts')),
   );
+  const writer = await site.worker('contended-worker.ts');
+  const watcher = await site.worker('contended-worker.ts');
   // Not counted: 32 processes that compile on two cores what they run for the first time.
   await contend(workers);
-  const turns = new Map<number, number[][]>();
+  const runs: { count: number; turns: number[]; least: number }[] = [];
   // There and back again, so that none of them gains by what the machine does meanwhile.
   for (const count of [2, 8, most, most, 8, 2]) {
-    const runs = turns.get(count) ?? [];
-    turns.set(count, runs);
-    runs.push(await contend(workers.slice(0, count)));
+    const turns = await contend(workers.slice(0, count));
+    const name = `least-${String(runs.length)}`;
+    await watcher.call('watch', [name, count]);
+    const least = await writer.call<number>('contend', [name, count, ...window()]);
+    runs.push({ count, turns, least });
   }
-  const rate = (count: number): number => {
-    const runs = turns.get(count) ?? [];
-    return (sum(runs.flat()) / runs.length / windowMilliseconds) * 1_000;
-  };
-  const jain = Math.min(...(turns.get(most) ?? []).map(jainIndex));
+  const runsOf = (count: number) => runs.filter((run) => run.count === count);
+  const perSecond = (all: number[]): number => (sum(all) / all.length / windowMilliseconds) * 1_000;
+  const rate = (count: number): number => perSecond(runsOf(count).map(({ turns }) => sum(turns)));
+  const least = (count: number): number => perSecond(runsOf(count).map((run) => run.least));
+  const jain = Math.min(...runsOf(most).map(({ turns }) => jainIndex(turns)));
   const meaning = (count: number): string =>
     `turns per second, ${String(count)} processes that hold for 5 ms`;
   return [
@@ -34,12 +38,21 @@ export async function measure(): Promise<Figure[]> {
     { name: 'rate8', value: rate(8), atLeast: 0.95 * rate(2), meaning: meaning(8) },
     { name: 'rate32', value: rate(most), atLeast: 0.6 * rate(2), meaning: meaning(most) },
     { name: 'jain', value: jain, atLeast: 0.99, meaning: `fairness among ${String(most)}` },
+    ...[2, 8, most].map((count) => ({
+      name: `least${String(count)}`,
+      value: least(count),
+      meaning: `turns per second of only the writes and watches of ${String(count)}`,
+    })),
   ];
+}
+
+function window(): [from: number, until: number] {
+  const from = monotonic() + warmUpMilliseconds;
+  return [from, from + windowMilliseconds];
 }
 
 /** The turns that each worker had within the window. */
 async function contend(workers: readonly Worker[]): Promise<number[]> {
-  const from = monotonic() + warmUpMilliseconds;
-  const contest = ['mutex', from, from + windowMilliseconds];
+  const contest = ['mutex', ...window()];
   return Promise.all(workers.map((worker) => worker.call<number>('contend', contest)));
 }

@@ -1,17 +1,15 @@
 import type { Lease } from '../src/formats/lease.ts';
 import { connect, type Held } from '../src/index.ts';
-import { BareClient, lockLease } from './bare.ts';
+import { BareClient, BareSocket, handover, lockLease } from './bare.ts';
 import { monotonic } from './statistics.ts';
 import { serve } from './worker.ts';
 
 const leasehold = await connect();
 const bare = new BareClient();
+const socket = new BareSocket();
 const held = new Map<string, Held>();
 const granted = new Map<string, Promise<number>>();
-const changed = new Map<string, Promise<number>>();
-const puts = new Map<string, string>();
-
-const bareName = (name: string): string => `bare-${name}`;
+const puts = new Map<string, { bare: string; least: string }>();
 
 serve({
   async hold(names: string[]) {
@@ -43,11 +41,11 @@ serve({
   async createBare(names: string[]) {
     const versions: string[] = [];
     for (const name of names) {
-      const body = JSON.stringify(lockLease(bareName(name), 1));
-      const lease = JSON.parse(await bare.send('POST', bare.collection, body)) as Lease;
+      const body = JSON.stringify(lockLease(name, 1));
+      const lease = JSON.parse(await socket.send('POST', bare.collection, body)) as Lease;
       const { managedFields: _, ...metadata } = lease.metadata;
       const next = { ...lease, metadata, spec: { ...lease.spec, holderIdentity: 'next' } };
-      puts.set(name, JSON.stringify(next));
+      puts.set(name, { bare: JSON.stringify(next), least: handover(lease) });
       versions.push(lease.metadata.resourceVersion ?? '');
     }
     return versions;
@@ -56,23 +54,29 @@ serve({
   async watchBare({ names, versions }: { names: string[]; versions: string[] }) {
     for (const [index, name] of names.entries()) {
       const arrived = Promise.withResolvers<number>();
-      changed.set(name, arrived.promise);
-      await bare.watch(bareName(name), versions[index] ?? '', () => {
+      granted.set(name, arrived.promise);
+      await bare.watch(name, versions[index] ?? '', () => {
         arrived.resolve(monotonic());
       });
     }
   },
 
-  changed: (name: string) => changed.get(name),
-
   putBare(name: string) {
     const start = monotonic();
-    void bare.send('PUT', `${bare.collection}/${bareName(name)}`, puts.get(name));
+    void bare.send('PUT', `${bare.collection}/${name}`, puts.get(name)?.bare);
+    return start;
+  },
+
+  /** The write of a real handover, as text that is there already. */
+  putLeast(name: string) {
+    const start = monotonic();
+    void socket.send('PUT', `${bare.collection}/${name}?timeout=5s`, puts.get(name)?.least ?? '');
     return start;
   },
 
   async stop() {
     await leasehold.close();
     bare.close();
+    socket.close();
   },
 });

@@ -7,6 +7,15 @@ const locks = 100;
 const waitMilliseconds = 31_000;
 const gapMilliseconds = 20;
 
+/** The function of the worker that passes a lock on. */
+const releases = { ours: 'release', bare: 'putBare', least: 'putLeast' };
+type Way = keyof typeof releases;
+/** Each follows each of the others equally often. */
+const orders: readonly (readonly Way[])[] = [
+  ['ours', 'bare', 'least'],
+  ['ours', 'least', 'bare'],
+];
+
 /**
  * From the call of release in one process to the end of acquire in another, for locks that have
  * waited in parallel for half a minute; beside a bare PUT in the one and its watch event in the other.
@@ -15,27 +24,37 @@ export async function measure(): Promise<Figure[]> {
   await using site = await Site.open();
   const holder = await site.worker('handoff-worker.ts');
   const waiter = await site.worker('handoff-worker.ts');
-  const names = Array.from({ length: locks }, (_, index) => `handoff-${String(index)}`);
-  await holder.call('hold', names);
-  const versions = await holder.call<string[]>('createBare', names);
-  await waiter.call('watchBare', { names, versions });
-  await waiter.call('wait', names);
+  const namesOf = (way: Way): string[] =>
+    Array.from({ length: locks }, (_, index) => `${way}-${String(index)}`);
+  await holder.call('hold', namesOf('ours'));
+  for (const way of ['bare', 'least'] as const) {
+    const names = namesOf(way);
+    const versions = await holder.call<string[]>('createBare', names);
+    await waiter.call('watchBare', { names, versions });
+    // A holder that does not watch its lock has to read it first, to know who waits.
+    if (way === 'least') await holder.call('watchBare', { names, versions });
+  }
+  await waiter.call('wait', namesOf('ours'));
   await sleep(waitMilliseconds);
 
-  const ours: number[] = [];
-  const bare: number[] = [];
-  const measureOne = async (ofOurs: boolean, name: string): Promise<void> => {
-    const arrival = waiter.call<number>(ofOurs ? 'granted' : 'changed', name);
-    const start = await holder.call<number>(ofOurs ? 'release' : 'putBare', name);
-    (ofOurs ? ours : bare).push((await arrival) - start);
-    await sleep(gapMilliseconds);
-  };
-  for (const [index, name] of names.entries()) {
-    const oursFirst = index % 2 === 0;
-    await measureOne(oursFirst, name);
-    await measureOne(!oursFirst, name);
+  const times: Record<Way, number[]> = { ours: [], bare: [], least: [] };
+  for (let index = 0; index < locks; index += 1) {
+    for (const way of orders[index % orders.length] ?? []) {
+      const name = `${way}-${String(index)}`;
+      const arrival = waiter.call<number>('granted', name);
+      const start = await holder.call<number>(releases[way], name);
+      times[way].push((await arrival) - start);
+      await sleep(gapMilliseconds);
+    }
   }
-  const tail = `p99 ${quantile(ours, 0.99).toFixed(1)} and ${quantile(bare, 0.99).toFixed(1)}`;
-  const meaning = `release to acquire ${median(ours).toFixed(2)} ms over PUT to watch event ${median(bare).toFixed(2)} ms (${tail})`;
-  return [{ name: 'ratio', value: median(ours) / median(bare), atMost: 1.1, meaning }];
+  const overBare = (way: Way, what: string): Omit<Figure, 'name'> => {
+    const [own, bare] = [median(times[way]), median(times.bare)];
+    const tail = `p99 ${quantile(times[way], 0.99).toFixed(1)} and ${quantile(times.bare, 0.99).toFixed(1)}`;
+    const meaning = `${what}: ${own.toFixed(2)} over ${bare.toFixed(2)} ms (${tail})`;
+    return { value: own / bare, meaning };
+  };
+  return [
+    { name: 'ratio', atMost: 1.1, ...overBare('ours', 'release to acquire over PUT to event') },
+    { name: 'least', ...overBare('least', 'only the write and the watches of a handover') },
+  ];
 }

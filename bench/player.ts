@@ -24,7 +24,7 @@ export type What = readonly [primitive: string, times: number];
 
 export type Contest = readonly [primitive: string, from: number, until: number];
 
-const turnMilliseconds = 5;
+export const turnMilliseconds = 5;
 
 /** In the worker: makes a {@link Player} of it. */
 export function play(
