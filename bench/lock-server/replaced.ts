@@ -17,6 +17,9 @@ export async function replaced(site: Site): Promise<Figure[]> {
   const client = await servers.worker('steady-worker.ts');
   await client.call('begin');
   await sleep(settledMilliseconds);
+  // Not counted: the first request for each part waits for a write to the API server.
+  await client.call('told');
+  await sleep(settledMilliseconds);
   const quiet = await client.call<Told>('told');
   const told: Told[] = [];
   while (told.length < updates) {

@@ -25,7 +25,11 @@ export const FAULTS = {
   'uplink-deaf': [0, 3, ''],
   'uplink-late': [0, 3, ''],
   'host-kill': [0, 4, 'SIGKILL of a lock server, whose supervisor starts it again'],
-  'host-kill-with-supervisor': [0, 3, 'SIGKILL of both, and a new start'],
+  'host-kill-with-supervisor': [
+    0,
+    3,
+    'SIGKILL of a lock server and its supervisor, and a new start',
+  ],
   'host-kill-with-client': [0, 4, 'SIGKILL of a lock server and of a process at the same moment'],
   'host-freeze': [0, 5, 'SIGSTOP of a lock server for 0.1 to 4 ttl'],
   'host-end': [0, 4, 'SIGTERM of a lock server, and a new start'],
