@@ -13,6 +13,25 @@ const LOCKS = Array.from({ length: PARTITIONS }, (_, partition) =>
   ),
 );
 
+it('a lock server that ends hands over one part after the other, and serves the rest meanwhile', async () => {
+  const { world, time, a } = new World();
+  const first = serve(world, 'first');
+  serve(world, 'second');
+  await time.advance(5_000);
+  const ofFirst = (): string[] =>
+    LOCKS.filter((_, partition) => {
+      const owner = world.store.peek(`${SERVICE}.server.shard-${String(partition)}`);
+      return owner?.spec?.holderIdentity?.startsWith('first-') === true;
+    });
+  const last = must(ofFirst().at(-1));
+  await time.settled((await time.settled(acquire(a, last))).release());
+  first.handOver();
+  await time.runUntil(() => ofFirst().length < PARTITIONS / 2, 1_000);
+  await time.settled(acquire(a, last), 20);
+  expect(ofFirst()).toContain(last);
+  await time.runUntil(() => ofFirst().length === 0, 500);
+});
+
 describe('a lock server whose Pod is deleted by force', () => {
   it.each([
     ['before', 0, 300],

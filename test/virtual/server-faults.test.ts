@@ -7,6 +7,7 @@ import {
   LOCK,
   PARTITION,
   SERVICE,
+  TURN_MS,
   acquire,
   blank,
   client,
@@ -135,7 +136,7 @@ describe('a lock server', () => {
     await time.advance(1_500);
     world.injectEach(on('first', 'replace', PARTITION), { kind: 'slow', there: 1, back: 1_000 });
     first.handOver();
-    await time.advance(100);
+    await time.advance(TURN_MS + 100);
     let held: Held | undefined;
     void acquire(a).then((it) => (held = it));
     await time.advance(100);
@@ -161,8 +162,8 @@ describe('a lock server', () => {
     serve(world, 'second');
     await time.advance(1_500);
     first.handOver();
-    for (const connection of connections.openOf(b.host)) connection.hold(400);
-    await time.advance(50);
+    for (const connection of connections.openOf(b.host)) connection.hold(TURN_MS + 400);
+    await time.advance(TURN_MS + 50);
     const coming = take(late);
     await time.advance(heldFor);
     await time.settled(held.release());

@@ -1,4 +1,5 @@
 import { firstAbort } from '../../base/abort.ts';
+import { pause } from '../../base/clock.ts';
 import { entryOf } from '../../formats/schedule.ts';
 import { SECRET_ANNOTATION } from '../../formats/lease.ts';
 import { isBlank, isSession } from '../../formats/session-lease.ts';
@@ -24,6 +25,11 @@ import { beginTerm, createService, type TermContext } from './partition-term.ts'
  * Others are sure of the crash after 1.1. The rest is time for them to start, and for clients to notice and to connect.
  */
 const CLIENT_TTLS = 3;
+/**
+ * Partitions are handed over this far apart, and served until then. Each handover takes four requests, which would wait for those
+ * of all others at the API server.
+ */
+export const STAGGER_MS = 25;
 /** How many sessions of clients that have gone are watched at a time. The others count until their ttl ends. */
 const MOST_WATCHED = 100;
 
@@ -96,6 +102,7 @@ export async function serve(
       await firstAbort(leave, full.signal);
       // A handover now would begin the recovery anew, so only the end of this server is a reason.
       if (owned.valid) await firstAbort(recovered, signal);
+      if (owned.valid) await pause(clock, number * STAGGER_MS);
       const named = host.end(partition);
       const clients = partition.clients();
       if (owned.valid) await term.end(clients && withIdle(clients, named));

@@ -2,6 +2,7 @@ import { expect } from 'vitest';
 import type { Held } from '../../../src/lock/held.ts';
 import type { ProcessOptions, VirtualProcess } from '../../sim/world/process.ts';
 import { partitionOf } from '../../../src/lock-server/server/messages.ts';
+import { STAGGER_MS } from '../../../src/lock-server/server/serve.ts';
 import { must } from './helpers.ts';
 import { World } from './world.ts';
 
@@ -9,6 +10,8 @@ export const SERVICE = 'orders';
 export const LOCK = 'order-17';
 /** What the owner of the lock's partition tells the next one. */
 export const PARTITION = `${SERVICE}.server.partition-${String(partitionOf(LOCK))}`;
+/** A server that ends hands the lock's partition over after this time. */
+export const TURN_MS = partitionOf(LOCK) * STAGGER_MS;
 export const TOLD = 'leasehold.dev/partition';
 
 /** A lock server, until it is told to hand over. */
