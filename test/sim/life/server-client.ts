@@ -70,7 +70,7 @@ async function workOnce(actor: Actor, habits: ClientHabits): Promise<void> {
     const claim = process.claimOf(held);
     if (claim) world.invariants.ended(claim);
     const reading = await process.server(SERVICE).readWriteLock(name).downgrade(held);
-    tracked(actor, label, reading, 'shared', 1);
+    tracked(actor, label, reading, 'shared', 1, held.fence);
     await read(actor, reading, dice.mostlyShort(hold));
     await reading.release();
   }
@@ -101,13 +101,18 @@ function take(
   });
 }
 
-/** From now on the invariants watch this hold. */
+/**
+ * From now on the invariants watch this hold.
+ *
+ * @param granted - its fence before any downgrade
+ */
 function tracked(
   { world, process }: Actor,
   name: string,
   held: Held,
   mode: Mode,
   weight: number,
+  granted = held.fence,
 ): void {
   const { registry, time } = world;
   const { entry: want } = held as unknown as { readonly entry: Want };
@@ -124,7 +129,7 @@ function tracked(
       process.host.localOf(time.now) < want.validUntil,
     ...(mode === 'exclusive' ? {} : { beside: { mode, weight, limit: PERMITS } }),
     get isStolen() {
-      return registry.isStolen(attempt);
+      return registry.isStolen(attempt) || registry.isTaken(attempt, granted);
     },
   };
   process.holds(held, claim);

@@ -1,6 +1,7 @@
 import { isLeaseholdError } from '../../../src/base/errors.ts';
 import { voidAttempts } from '../../../src/formats/session-lease.ts';
 import type { Host } from '../../../src/lock-server/server/partition-host.ts';
+import { fenceOf } from '../../../src/lock-server/server/questions.ts';
 import { Calm } from '../calm.ts';
 import { CONNECTIONS } from '../faults/connections.ts';
 import { MACHINES } from '../faults/machines.ts';
@@ -154,9 +155,9 @@ class Service {
           if (!process?.host.awake || !partition || !holder) return undefined;
           const isOwner = process.host.peek(() => host?.mayAnswerFor(1 << partition.number));
           if (!isOwner) return undefined;
-          const { client, id } = holder;
+          const { client, id, epoch, counter } = holder;
           const attempt = `${client.slice(client.lastIndexOf('-') + 1)}.${String(id)}`;
-          time.schedule(MOST_UNAWARE_MS, registry.taken(attempt));
+          time.schedule(MOST_UNAWARE_MS, registry.taken(attempt, fenceOf(epoch, counter)));
           partition.take(holder, 'by force');
           return 'somebody on call';
         },

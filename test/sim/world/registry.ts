@@ -27,6 +27,8 @@ export class Registry implements Knowledge {
    * ended.
    */
   readonly #stolen = new Set<string>();
+  /** The fence of each attempt that a person took from a lock server. */
+  readonly #takenFences = new Map<string, bigint>();
   readonly #everStolen = new Set<string>();
   readonly #revived = new Set<string>();
 
@@ -52,9 +54,16 @@ export class Registry implements Knowledge {
    *
    * @returns to be called when its process must have learnt of that
    */
-  taken(attempt: string): () => void {
-    this.#stolen.add(attempt);
-    return () => this.#stolen.delete(attempt);
+  taken(attempt: string, fence: bigint): () => void {
+    this.#takenFences.set(attempt, fence);
+    return () => {
+      if (this.#takenFences.get(attempt) === fence) this.#takenFences.delete(attempt);
+    };
+  }
+
+  /** Whether that was this grant. A process that has not heard of it waits on, and its later grant counts like any other. */
+  isTaken(attempt: string, fence: bigint): boolean {
+    return (this.#takenFences.get(attempt) ?? -1n) >= fence;
   }
 
   /** Whether it is a person of whom nobody knows what they mean to do. */
