@@ -1,6 +1,6 @@
 import type { Figure } from './report.ts';
 import { Site } from './site.ts';
-import { jainIndex, monotonic, sum } from './statistics.ts';
+import { jainIndex, median, monotonic, sum } from './statistics.ts';
 import type { Worker } from './worker.ts';
 
 const most = 32;
@@ -17,14 +17,20 @@ export async function measure(): Promise<Figure[]> {
   const watcher = await site.worker('contended-worker.ts');
   // Not counted: 32 processes that compile on two cores what they run for the first time.
   await contend(workers);
-  const runs: { count: number; turns: number[]; least: number }[] = [];
+  const runs: { count: number; turns: number[]; conflicts: number; least: number }[] = [];
   // There and back again, so that none of them gains by what the machine does meanwhile.
   for (const count of [2, 8, most, most, 8, 2]) {
+    const before = await site.cluster.countRequests();
     const turns = await contend(workers.slice(0, count));
+    const sent = (await site.cluster.countRequests()).since(before);
+    // Each turn has one join of the queue.
+    const conflicts =
+      sent.total({ resource: 'leases', verb: 'PUT', code: '409' }) /
+      sent.total({ resource: 'leases', verb: 'PATCH', code: '200' });
     const name = `least-${String(runs.length)}`;
     await watcher.call('watch', [name, count]);
     const least = await writer.call<number>('contend', [name, count, ...window()]);
-    runs.push({ count, turns, least });
+    runs.push({ count, turns, conflicts, least });
   }
   const runsOf = (count: number) => runs.filter((run) => run.count === count);
   const perSecond = (all: number[]): number => (sum(all) / all.length / windowMilliseconds) * 1_000;
@@ -38,6 +44,11 @@ export async function measure(): Promise<Figure[]> {
     { name: 'rate8', value: rate(8), atLeast: 0.95 * rate(2), meaning: meaning(8) },
     { name: 'rate32', value: rate(most), atLeast: 0.6 * rate(2), meaning: meaning(most) },
     { name: 'jain', value: jain, atLeast: 0.99, meaning: `fairness among ${String(most)}` },
+    ...[8, most].map((count) => ({
+      name: `conflicts${String(count)}`,
+      value: median(runsOf(count).map(({ conflicts }) => conflicts)),
+      meaning: `refused releases for each join of the queue, among ${String(count)}`,
+    })),
     ...[2, 8, most].map((count) => ({
       name: `least${String(count)}`,
       value: least(count),
