@@ -10,8 +10,10 @@ import {
 } from './record.ts';
 
 /** How to change a lock record, if it has not changed since it was read. */
-export type Settlement =
-  | { readonly action: 'none' }
+export type Settlement = { readonly action: 'none' } | RecordChange;
+
+/** A settlement that has to be written. */
+export type RecordChange =
   | { readonly action: 'delete' }
   | {
       readonly action: 'write';

@@ -1,7 +1,7 @@
 import { Sighting } from '../base/sighting.ts';
 import { FORMAT_VERSION, type Entry } from '../formats/entry.ts';
 import type { LockRecord } from '../formats/record.ts';
-import { settle, type Settlement } from '../formats/settle.ts';
+import { settle, type RecordChange } from '../formats/settle.ts';
 import type { LeaseView } from '../lease/lease-view.ts';
 import { FollowedSessions } from '../session/followed-sessions.ts';
 import type { Attempt, LockTarget } from './context.ts';
@@ -19,7 +19,6 @@ const MOST_SETTLE_STAGGER_MS = 500;
 const MOST_CHALLENGE_TTLS = 64;
 
 type Seen = Place & { kind: 'absent' | 'waiting' };
-type Write = Exclude<Settlement, { action: 'none' }>;
 
 /**
  * What a waiter does for the lock while it waits: observes the sessions before it, works out when
@@ -80,7 +79,7 @@ export class Observation {
   }
 
   /** The settlement to write now: a holder is dead or void, or capacity is free. */
-  due(found: Seen): Write | undefined {
+  due(found: Seen): RecordChange | undefined {
     const settlement = this.#settlement(found.record);
     if (!settlement) {
       this.#dueSince = undefined;
@@ -95,7 +94,7 @@ export class Observation {
     return undefined;
   }
 
-  #settlement(record: LockRecord): Write | undefined {
+  #settlement(record: LockRecord): RecordChange | undefined {
     const { isDead } = this.#target.context.deaths;
     const settlement = settle(record, isDead);
     if (settlement.action === 'none') return undefined;

@@ -12,7 +12,7 @@ import {
 } from '../formats/permits.ts';
 import { parseRecord, type LockRecord } from '../formats/record.ts';
 import { lockSpec } from '../formats/settle.ts';
-import { removeRecord } from '../lease/remove-record.ts';
+import { writeRecord } from '../lease/write-record.ts';
 import { compareAndSwap, type Workshop } from '../lease/compare-and-swap.ts';
 import { foundBy } from '../cluster/status-error.ts';
 import { isKnownDead, readSession } from '../session/session-state.ts';
@@ -133,7 +133,9 @@ function write(
     return api.create(annotated(lease, permits), limits);
   }
   if (isVanishing(record, wanted)) {
-    return removeRecord(workshop, record, RESIZER).then(({ outcome }) => outcome);
+    return writeRecord(workshop, record, { action: 'delete' }, RESIZER).then(
+      ({ outcome }) => outcome,
+    );
   }
   return api.replace(annotated(record.lease, permits), limits);
 }

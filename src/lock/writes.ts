@@ -2,9 +2,9 @@ import { formatEntry, parseEntry } from '../formats/entry.ts';
 import { microTime, versionOf } from '../formats/lease.ts';
 import { newMetadata } from '../formats/lease-name.ts';
 import { HOLDER_PREFIX, QUEUE_PREFIX, RELEASE_PREFIX, type LockRecord } from '../formats/record.ts';
-import { lockSpec, settle, settledLease, type Settlement } from '../formats/settle.ts';
+import { lockSpec, settle, type RecordChange } from '../formats/settle.ts';
 import type { Failure, LeaseOutcome, Outcome } from '../cluster/outcome.ts';
-import { removeRecord } from '../lease/remove-record.ts';
+import { writeRecord } from '../lease/write-record.ts';
 import type { Attempt, Grant, LockTarget } from './context.ts';
 
 /** A CREATE of the lock that was refused, or whose outcome is unknown. */
@@ -40,7 +40,7 @@ export function entering(
   target: LockTarget,
   attempt: Attempt,
   record: LockRecord,
-): Exclude<Settlement, { action: 'none' }> | undefined {
+): RecordChange | undefined {
   // The guard lets nobody pass an entry in the queue, even if it cannot be read.
   if (target.spec.mode === 'exclusive' || record.unreadableQueue.length > 0) return undefined;
   const { deaths, parts } = target.context;
@@ -99,7 +99,7 @@ export function patchOut(target: LockTarget, attempt: Attempt, uid: string): Pro
 export async function settleNow(
   target: LockTarget,
   record: LockRecord,
-  settlement: Exclude<Settlement, { action: 'none' }>,
+  settlement: RecordChange,
 ): Promise<Outcome<unknown>> {
   const outcome = await writeSettlement(target, record, settlement);
   if (outcome.kind === 'done' && settlement.action === 'write') {
@@ -118,22 +118,14 @@ export async function settleNow(
 export async function writeSettlement(
   target: LockTarget,
   record: LockRecord,
-  settlement: Exclude<Settlement, { action: 'none' }>,
+  settlement: RecordChange,
 ): Promise<Outcome<unknown>> {
   const { view, context } = target;
-  const isDeleted = settlement.action === 'delete';
-  if (isDeleted) {
-    const { outcome, emptied } = await removeRecord(
-      { api: context.api, clock: context.parts.clock },
-      record,
-    );
-    if (emptied) view.wrote(emptied);
-    if (outcome.kind === 'done') view.removed(emptied ? versionOf(emptied) : record.version);
-    return outcome;
+  const { api, parts } = context;
+  const { outcome, lease } = await writeRecord({ api, clock: parts.clock }, record, settlement);
+  if (lease) view.wrote(lease);
+  if (outcome.kind === 'done' && settlement.action === 'delete') {
+    view.removed(lease ? versionOf(lease) : record.version);
   }
-  const outcome = await context.api.replace(
-    settledLease(record, settlement, microTime(context.parts.clock.wall())),
-  );
-  if (outcome.kind === 'done') view.wrote(outcome.body);
   return outcome;
 }

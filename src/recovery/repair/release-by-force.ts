@@ -1,10 +1,15 @@
 import type { Entry } from '../../formats/entry.ts';
-import { CHALLENGE_ANNOTATION, microTime } from '../../formats/lease.ts';
+import { CHALLENGE_ANNOTATION } from '../../formats/lease.ts';
 import { guardSaysAlive } from '../../cluster/principal.ts';
 import { HOLDER_PREFIX, parseRecord, type LockRecord, recordIn } from '../../formats/record.ts';
-import { holderIdentityOf, settle, settledLease, type Settlement } from '../../formats/settle.ts';
+import {
+  holderIdentityOf,
+  settle,
+  type RecordChange,
+  type Settlement,
+} from '../../formats/settle.ts';
 import { ASKER, REVOKER } from '../../lease/lease-api.ts';
-import { removeRecord, type Removal } from '../../lease/remove-record.ts';
+import { writeRecord } from '../../lease/write-record.ts';
 import { errorOf, foundBy } from '../../cluster/status-error.ts';
 import { heartbeat } from '../../formats/session-lease.ts';
 import { compareAndSwap, type Workshop } from '../../lease/compare-and-swap.ts';
@@ -99,9 +104,14 @@ export async function releaseHolder(workshop: Workshop, holder: Holder): Promise
     sent = settlement;
     return {
       write: async () => {
-        const { outcome, emptied } = await write(workshop, record, settlement);
+        const { outcome, lease: left } = await writeRecord(
+          workshop,
+          record,
+          settlement,
+          REVOKER.repair,
+        );
         // The guard wants two writes, and the first one has removed the holder.
-        if (emptied) isOut = true;
+        if (left) isOut = true;
         // The guard refuses this as long as the session lives, so do not retry.
         if (lives && outcome.kind === 'refused' && guardSaysAlive(outcome.message)) {
           throw errorOf(outcome, `release lock ${lock}`);
@@ -157,11 +167,7 @@ async function deadWaiters(
 }
 
 /** The record without one holder, whose entry need not be readable. */
-function without(
-  record: LockRecord,
-  id: string,
-  isDead: (entry: Entry) => boolean,
-): Exclude<Settlement, { action: 'none' }> {
+function without(record: LockRecord, id: string, isDead: (entry: Entry) => boolean): RecordChange {
   const unreadableHolders = record.unreadableHolders.filter((other) => other !== id);
   const settlement = settle({ ...record, unreadableHolders }, isDead, id);
   if (settlement.action === 'delete') return settlement;
@@ -171,18 +177,6 @@ function without(
   }
   const holderIdentity = holderIdentityOf(record.holders);
   return { action: 'write', annotations, holderIdentity, granted: [], dropped: [] };
-}
-
-async function write(
-  workshop: Workshop,
-  record: LockRecord,
-  settlement: Exclude<Settlement, { action: 'none' }>,
-): Promise<Removal> {
-  const fieldManager = REVOKER.repair;
-  if (settlement.action === 'delete') return removeRecord(workshop, record, fieldManager);
-  const { api, clock } = workshop;
-  const next = settledLease(record, settlement, microTime(clock.wall()));
-  return { outcome: await api.replace(next, { fieldManager }), emptied: undefined };
 }
 
 function outcomeOf(settlement: Settlement): Released {

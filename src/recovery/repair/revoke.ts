@@ -3,9 +3,9 @@ import { microTime, type Lease } from '../../formats/lease.ts';
 import { lockDelayOf } from '../../formats/lock-delay.ts';
 import { parseRecord, type LockRecord, recordIn } from '../../formats/record.ts';
 import { blanked, heartbeat } from '../../formats/session-lease.ts';
-import { settle, settledLease } from '../../formats/settle.ts';
+import { settle } from '../../formats/settle.ts';
 import { REVOKER } from '../../lease/lease-api.ts';
-import { removeRecord } from '../../lease/remove-record.ts';
+import { writeRecord } from '../../lease/write-record.ts';
 import { compareAndSwap, type Workshop } from '../../lease/compare-and-swap.ts';
 import {
   isDisowned,
@@ -196,26 +196,17 @@ export function settleLock(
   isDead: (entry: Entry) => boolean,
   fieldManager?: string,
 ): Promise<State> {
-  const { api, clock } = workshop;
   const gone: State = { holders: [], deleted: true, error: undefined };
+  const keptBy = ({ holders }: LockRecord): State => ({ ...gone, holders, deleted: false });
   return compareAndSwap<State>(workshop, first.lease.metadata.name, first, (lease) => {
     if (!lease) return { result: gone };
     const record = parseRecord(lease);
     const settlement = settle(record, isDead);
-    if (settlement.action === 'none') {
-      return { result: { ...gone, holders: record.holders, deleted: false } };
-    }
-    if (settlement.action === 'delete') {
-      return {
-        write: async () => (await removeRecord(workshop, record, fieldManager)).outcome,
-        done: () => gone,
-      };
-    }
-    const next = settledLease(record, settlement, microTime(clock.wall()));
-    const holders = parseRecord(next).holders;
+    if (settlement.action === 'none') return { result: keptBy(record) };
     return {
-      write: () => api.replace(next, fieldManager === undefined ? {} : { fieldManager }),
-      done: () => ({ ...gone, holders, deleted: false }),
+      write: async () => (await writeRecord(workshop, record, settlement, fieldManager)).outcome,
+      done: (answer) =>
+        settlement.action === 'delete' ? gone : keptBy(parseRecord(answer as Lease)),
     };
   });
 }

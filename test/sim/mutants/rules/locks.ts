@@ -120,11 +120,11 @@ export const locks: Rules = {
   'delete-the-latest-version': {
     rule: 'The client writes the result by compare-and-swap: a PUT or DELETE with `uid` and `resourceVersion`',
     without: 'A release deletes a record that others have joined, or hold.',
-    file: 'src/lease/remove-record.ts',
+    file: 'src/lease/write-record.ts',
     find: 'const outcome = await api.remove(record.lease);',
     replace: `
       const read = await api.get(record.lease.metadata.name);
-      if (read.kind !== 'done') return { outcome: read, emptied: undefined };
+      if (read.kind !== 'done') return { outcome: read, lease: undefined };
       const outcome = await api.remove(read.body);
     `,
     shownBy: { scenario: 'locks', seeds: [1, 40] },
@@ -132,16 +132,14 @@ export const locks: Rules = {
   'settle-on-the-latest-version': {
     rule: 'The client writes the result by compare-and-swap: a PUT or DELETE with `uid` and `resourceVersion`',
     without: 'A settlement that was computed from an old record undoes later grants and joins.',
-    file: 'src/lock/writes.ts',
-    find: 'const outcome = await context.api.replace(',
+    file: 'src/lease/write-record.ts',
+    find: 'const outcome = await api.replace(next,',
     replace: `
-      const replaceLatest = async (next) => {
-        const read = await context.api.get(next.metadata.name);
-        if (read.kind !== 'done') return read;
-        const { uid, resourceVersion } = read.body.metadata;
-        return context.api.replace({ ...next, metadata: { ...next.metadata, uid, resourceVersion } });
-      };
-      const outcome = await replaceLatest(
+      const read = await api.get(next.metadata.name);
+      if (read.kind !== 'done') return { outcome: read, lease: undefined };
+      const { uid, resourceVersion } = read.body.metadata;
+      const latest = { ...next, metadata: { ...next.metadata, uid, resourceVersion } };
+      const outcome = await api.replace(latest,
     `,
     shownBy: { scenario: 'locks', seeds: [1, 40] },
   },
@@ -227,9 +225,9 @@ export const locks: Rules = {
   'guard-wants-the-record-empty': {
     rule: 'If it refuses a DELETE for a dead holder, the client removes the entries first',
     without: 'In a guarded namespace, the record of a dead holder is never deleted.',
-    file: 'src/lease/remove-record.ts',
-    find: '!guardAsksToEmpty(outcome.message)',
-    replace: 'true',
+    file: 'src/lease/write-record.ts',
+    find: 'guardAsksToEmpty(outcome.message)',
+    replace: 'false',
     shownBy: { test: 'test/virtual/revoke.test.ts' },
   },
 };

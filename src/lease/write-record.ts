@@ -1,0 +1,34 @@
+import type { Clock } from '../base/clock.ts';
+import type { Outcome } from '../cluster/outcome.ts';
+import { guardAsksToEmpty } from '../cluster/principal.ts';
+import { microTime, type Lease } from '../formats/lease.ts';
+import type { LockRecord } from '../formats/record.ts';
+import { emptiedLease, settledLease, type RecordChange } from '../formats/settle.ts';
+import type { LeaseApi } from './lease-api.ts';
+
+interface Written {
+  readonly outcome: Outcome<unknown>;
+  /** The record as a PUT has left it. Before a deletion, that is the empty record which the guard wants to see. */
+  readonly lease: Lease | undefined;
+}
+
+/** Writes what `settle` has decided, by compare-and-swap: the changed record, or its deletion. */
+export async function writeRecord(
+  { api, clock }: { readonly api: LeaseApi; readonly clock: Clock },
+  record: LockRecord,
+  change: RecordChange,
+  fieldManager?: string,
+): Promise<Written> {
+  if (change.action === 'delete') {
+    const outcome = await api.remove(record.lease);
+    const mustEmpty = outcome.kind === 'refused' && guardAsksToEmpty(outcome.message);
+    if (!mustEmpty) return { outcome, lease: undefined };
+  }
+  const now = microTime(clock.wall());
+  const next =
+    change.action === 'delete' ? emptiedLease(record, now) : settledLease(record, change, now);
+  const outcome = await api.replace(next, fieldManager === undefined ? {} : { fieldManager });
+  if (outcome.kind !== 'done') return { outcome, lease: undefined };
+  const lease = outcome.body;
+  return { outcome: change.action === 'delete' ? await api.remove(lease) : outcome, lease };
+}
