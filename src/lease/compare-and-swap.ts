@@ -35,7 +35,7 @@ interface Endurance {
   /** For how many milliseconds it is tried. By default 30,000, or without end if there is a `signal`. */
   readonly patience?: number;
   /** Ends the present pause when it aborts. */
-  readonly hurry?: AbortSignal;
+  readonly hurry?: AbortSignal | undefined;
 }
 
 interface Circumstances extends Endurance {
@@ -72,6 +72,8 @@ const PATIENCE_MS = 30_000;
  *     no answer                         pause, read; `inDoubt` is true from then on
  *     refused for now                   pause, read
  *     refused for good                  throw the error of that refusal, unless `pace` allows to go on
+ *
+ * Waiters, candidates and jobs wait for a watch or a tick between their writes, so they have loops of their own.
  *
  * To stop it from outside, pass a `signal`: nothing is sent once it has aborted, but what was sent may still take effect.
  *

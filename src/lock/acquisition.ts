@@ -3,6 +3,7 @@ import { LeaseholdError, textOf } from '../base/errors.ts';
 import { parseRecord, type LockRecord } from '../formats/record.ts';
 import { Wakeup } from '../base/wakeup.ts';
 import { isConflict, isMissing, type Failure } from '../cluster/outcome.ts';
+import { Freshness } from '../lease/freshness.ts';
 import { Trouble } from '../lease/trouble.ts';
 import { checkUndisputed, isDisputed } from './disagreement.ts';
 import type { Attempt, Grant, LockTarget } from './context.ts';
@@ -94,6 +95,7 @@ class Acquisition {
   readonly #observation: Observation;
   readonly #longQueue: LongQueue;
   readonly #trouble: Trouble;
+  readonly #freshness: Freshness;
   readonly #signal: AbortSignal;
   readonly #step: Step;
   readonly #notCreated: NotCreated | undefined;
@@ -101,10 +103,6 @@ class Acquisition {
   #joinedUid: string | undefined;
   #seen: bigint | undefined;
   #enterConflicts = 0;
-  /** `view.changes` when a refused CREATE was sent: that state of the view is outdated. */
-  #refusedAt: number | undefined;
-  readonly #changesAtStart: number;
-  #current = false;
   #readAt: number;
 
   constructor(
@@ -119,7 +117,7 @@ class Acquisition {
     this.#signal = signal;
     this.#step = step;
     this.#notCreated = notCreated;
-    this.#changesAtStart = notCreated?.changes ?? target.view.changes;
+    this.#freshness = new Freshness(target.view, notCreated?.changes);
     this.#readAt = target.context.parts.clock.now();
     this.#observation = new Observation(target, this.#attempt, this.#wakeup.wake);
     this.#longQueue = new LongQueue(target);
@@ -173,22 +171,7 @@ class Acquisition {
   async #round(): Promise<Grant | undefined> {
     const { view } = this.#target;
     view.startWatch();
-    if (!view.known || view.changes === this.#refusedAt || !this.#isCurrent()) {
-      const isKnown = view.known || this.#refusedAt !== undefined;
-      await this.#sleep(isKnown ? REREAD_MS : POLL_MS);
-      const refusal = this.#trouble.ofWatch(view);
-      if (refusal) throw refusal;
-      if (view.changes === this.#refusedAt || (view.known && !this.#isCurrent())) {
-        const read = await view.read();
-        if (read.kind === 'unknown') {
-          await this.#untilRetry(read, 'read');
-        } else {
-          this.#refusedAt = undefined;
-          this.#current = true;
-        }
-      }
-      return undefined;
-    }
+    if (!view.known || this.#freshness.isStale) return this.#untilFresh();
     const found = await this.#placeNow();
     if (!found) return undefined;
     this.#observation.look(found);
@@ -204,11 +187,14 @@ class Acquisition {
     }
   }
 
-  /** Whether the view is newer than the wait: an old one would put this waiter ahead of processes that queued later. */
-  #isCurrent(): boolean {
-    const { view } = this.#target;
-    this.#current ||= view.synced || view.changes !== this.#changesAtStart;
-    return this.#current;
+  /** Waits for the watch. If the view stays stale, it reads the record. */
+  async #untilFresh(): Promise<undefined> {
+    await this.#sleep(this.#freshness.isStale ? REREAD_MS : POLL_MS);
+    const refusal = this.#trouble.ofWatch(this.#target.view);
+    if (refusal) throw refusal;
+    if (!this.#freshness.isStale) return;
+    const read = await this.#freshness.read();
+    if (read.kind === 'unknown') await this.#untilRetry(read, 'read');
   }
 
   /** Where the attempt is in the record. The view may be old, so that it reads the record before it believes an error. */
@@ -232,7 +218,7 @@ class Acquisition {
   async #afterRefusal({ failure, changes }: NotCreated): Promise<undefined> {
     this.#noteDoubt('create', failure);
     // Somebody holds the lock. The watch tells who, and often has done so already.
-    if (isConflict(failure)) this.#refusedAt = changes;
+    if (isConflict(failure)) this.#freshness.refused(changes);
     else await this.#untilRetry(failure, 'create');
   }
 

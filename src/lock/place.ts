@@ -37,7 +37,7 @@ export function place(view: LeaseView, attempt: Attempt): Place {
     : { kind: 'waiting', record, version, index };
 }
 
-export function checkReadable(record: LockRecord): void {
+function checkReadable(record: LockRecord): void {
   const unreadable = record.unreadableHolders[0];
   if (unreadable === undefined) return;
   const { name, namespace } = record.lease.metadata;

@@ -1,27 +1,24 @@
 import { unlessAborted } from '../base/abort.ts';
-import { pause } from '../base/clock.ts';
 import { FORMAT_VERSION, type Entry } from '../formats/entry.ts';
 import { LeaseholdError } from '../base/errors.ts';
-import { guardSaysWait } from '../cluster/principal.ts';
+import type { Lease } from '../formats/lease.ts';
 import type { LeaseName } from '../formats/lease-name.ts';
 import { parseRecord, type LockRecord } from '../formats/record.ts';
 import { settle } from '../formats/settle.ts';
-import { change } from '../lease/compare-and-swap.ts';
+import { change, type Decision } from '../lease/compare-and-swap.ts';
 import { LeaseView } from '../lease/lease-view.ts';
 import { Trouble } from '../lease/trouble.ts';
-import { isConflict, isMissing, type Failure } from '../cluster/outcome.ts';
+import { isConflict, type Outcome } from '../cluster/outcome.ts';
 import { errorOf, foundBy } from '../cluster/status-error.ts';
 import { checkUndisputed, isDisputed } from './disagreement.ts';
 import type { Attempt, Grant, LockContext, LockTarget } from './context.ts';
-import { checkReadable, place } from './place.ts';
+import { place } from './place.ts';
 import { release } from './release.ts';
+import { TryPace } from './try-pace.ts';
 import { create, entering, writeSettlement } from './writes.ts';
 
 /** Each round removed what is proven dead; more would mean a race with many others for what one can have. */
 const MOST_ROUNDS = 4;
-/** After a conflict with others who came at the same time, doubled each time; a random part of it. */
-const FIRST_REST_MS = 20;
-const MOST_REST_MS = 1_000;
 
 /**
  * Takes the lock if it is free, without joining the queue. A lock whose holder is dead counts as
@@ -44,15 +41,14 @@ export async function tryOnce(
   const most = target.spec.mode === 'exclusive' ? MOST_ROUNDS : Number.POSITIVE_INFINITY;
   try {
     for (let round = 0; round < most && !signal?.aborted; round += 1) {
-      const grant = (await createOnce(target, attempt)) ?? (await enter(target, attempt, signal));
-      if (grant && session.valid) return grant;
-      if (grant) {
-        // The record names it, so that others have to learn that its session is dead.
-        attempt.leave();
-        if (session.isDeleted) await release(target, attempt);
-        return undefined;
-      }
-      if (!(await recover(target, attempt, signal))) break;
+      const found = (await createOnce(target, attempt)) ?? (await contend(target, attempt, signal));
+      if (found === 'taken') break;
+      if (found === 'again') continue;
+      if (session.valid) return found;
+      // The record names it, so that others have to learn that its session is dead.
+      attempt.leave();
+      if (session.isDeleted) await release(target, attempt);
+      return undefined;
     }
   } catch (error) {
     await giveUp(target, attempt);
@@ -76,7 +72,7 @@ async function createOnce(target: LockTarget, attempt: Attempt): Promise<Grant |
   if (!isConflict(failure) && !isDoubtful) {
     throw errorOf(failure, `create lock ${target.name.lease}`);
   }
-  await readAgain(target);
+  foundBy(await target.view.read(), `lock ${target.name.lease}`);
   const found = place(target.view, attempt);
   if (found.kind === 'holding') return { attempt, version: found.version, how: 'created' };
   // It is free, and not to be had.
@@ -86,58 +82,73 @@ async function createOnce(target: LockTarget, attempt: Attempt): Promise<Grant |
   return undefined;
 }
 
-/** Beside those who hold already, if they let it; undefined when the record says that they do not. */
-async function enter(
+/** `again` if the lock may be free now: it was released meanwhile, or its holders were dead. */
+type Found = Grant | 'again' | 'taken';
+
+/** Enters beside the holders if they let it, or removes the dead. */
+async function contend(
   target: LockTarget,
   attempt: Attempt,
   signal: AbortSignal | undefined,
-): Promise<Grant | undefined> {
-  const { clock, random } = target.context.parts;
-  for (let rest = FIRST_REST_MS; !signal?.aborted; rest = Math.min(MOST_REST_MS, rest * 2)) {
-    const lease = target.view.state()?.lease;
-    const record = lease && parseRecord(lease);
-    const settlement = record && entering(target, attempt, record);
-    if (!settlement) return undefined;
-    const outcome = await writeSettlement(target, record, settlement);
-    if (outcome.kind === 'unknown' && outcome.sent) attempt.doubtful = true;
-    if (outcome.kind !== 'done') {
-      await pause(clock, rest * random(), signal);
-      if (!(await isRace(outcome, target, record))) return undefined;
+): Promise<Found> {
+  const { context, spec, view } = target;
+  const pace = new TryPace(target);
+  let hasSettled = false;
+  const granted = (): Grant | undefined => {
+    const found = place(view, attempt);
+    if (found.kind !== 'holding') return undefined;
+    return { attempt, version: found.version, how: 'granted' };
+  };
+  const decide = async (lease: Lease | undefined): Promise<Decision<Found>> => {
+    pace.looks();
+    const grant = granted();
+    // That others were faster does not say that there is no room.
+    if (grant || !lease || hasSettled || signal?.aborted) return { result: grant ?? 'again' };
+    const record = parseRecord(lease);
+    const beside = entering(target, attempt, record);
+    if (beside) {
+      const write = async (): Promise<Outcome<unknown>> => {
+        const outcome = await writeSettlement(target, record, beside);
+        if (outcome.kind === 'unknown' && outcome.sent) attempt.doubtful = true;
+        return outcome;
+      };
+      // Somebody may have taken it out already.
+      return { write, done: () => granted() ?? 'again' };
     }
-    const found = place(target.view, attempt);
-    if (found.kind === 'holding') return { attempt, version: found.version, how: 'granted' };
-    // Somebody has taken it out already.
-    if (outcome.kind === 'done') return undefined;
+    if (await isKeptByHolders(target, record, signal)) return { result: 'taken' };
+    const settlement = settle(record, context.deaths.isDead, attempt.id);
+    if (settlement.action === 'none') return { result: 'taken' };
+    hasSettled = true;
+    // A live waiter comes first: it has just been granted what nobody held.
+    const result = settlement.action === 'delete' || spec.mode !== 'exclusive' ? 'again' : 'taken';
+    return { write: () => writeSettlement(target, record, settlement), done: () => result };
+  };
+  const { clock } = context.parts;
+  try {
+    return await change({ view, clock, pace, patience: Infinity, hurry: signal }, decide);
+  } catch (error) {
+    if (pace.isHeldOff) return 'taken';
+    throw error;
   }
-  return undefined;
 }
 
-/** Whether the lock may be free now: it was released meanwhile, or its holders were dead. */
-async function recover(
+/** Finds out who is dead, until it is clear that the holders live. */
+async function isKeptByHolders(
   target: LockTarget,
-  attempt: Attempt,
+  record: LockRecord,
   signal: AbortSignal | undefined,
 ): Promise<boolean> {
   const { deaths, sessions } = target.context;
-  const lease = target.view.state()?.lease;
-  if (!lease) return true;
-  const record = parseRecord(lease);
-  checkReadable(record);
   if (isDisputed(target, record)) await checkUndisputed(target, record, signal);
   // There may be hundreds of readers: one that lives is enough to know that the lock is taken.
   const reader = record.holders.find((one) => one.mode === 'shared' && !sessions.ownerOf(one));
   const isRead = reader && record.holders.length > 1 && (await deaths.seemsAlive(reader, signal));
-  if (isRead) return false;
+  if (isRead) return true;
   const isDead = (entry: Entry): Promise<boolean> => isProvenDead(target, entry, signal);
   const dead = await Promise.all(record.holders.map(isDead));
-  if (dead.length > 0 && !dead.includes(true)) return false;
+  if (dead.length > 0 && !dead.includes(true)) return true;
   await Promise.all(record.queue.map(isDead));
-  const settlement = settle(record, deaths.isDead, attempt.id);
-  if (settlement.action === 'none') return false;
-  const outcome = await writeSettlement(target, record, settlement);
-  if (outcome.kind !== 'done') return isRace(outcome, target, record);
-  // A live waiter comes first: it has just been granted what nobody held.
-  return settlement.action === 'delete' || target.spec.mode !== 'exclusive';
+  return false;
 }
 
 /** Whether the entry is proven to stand for nothing: its process is dead, or is this one and has given it up. */
@@ -149,27 +160,6 @@ async function isProvenDead(
   if (entry.version > FORMAT_VERSION || context.sessions.standsFor(entry)) return false;
   context.sessions.disownStrays([entry]);
   return context.deaths.provenDeadNow(entry, name.original, signal);
-}
-
-/**
- * Looks again after a write that was not done, as far as is known. That others were faster does not say that
- * there is no room.
- *
- * @param record - on which it was conditioned
- * @returns false while the guard does not see that others are dead: until then they hold
- * @throws LeaseholdError of another refusal, and when the server does not say what became of it
- */
-async function isRace(outcome: Failure, target: LockTarget, record: LockRecord): Promise<boolean> {
-  const isRefused = outcome.kind === 'refused' && !isConflict(outcome) && !isMissing(outcome);
-  if (isRefused && guardSaysWait(outcome.message)) return false;
-  if (!isRefused) await readAgain(target);
-  const isUnchanged = outcome.kind === 'unknown' && target.view.version === record.version;
-  if (isRefused || isUnchanged) throw errorOf(outcome, `write lock ${target.name.lease}`);
-  return true;
-}
-
-async function readAgain({ view, name }: LockTarget): Promise<void> {
-  foundBy(await view.read(), `lock ${name.lease}`);
 }
 
 async function giveUp(target: LockTarget, attempt: Attempt): Promise<void> {

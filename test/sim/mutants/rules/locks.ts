@@ -207,8 +207,8 @@ export const locks: Rules = {
     rule: 'has no holder, or a dead or void one',
     without: 'Processes that only try never get the lock of a dead holder.',
     file: 'src/lock/try-once.ts',
-    find: "if (settlement.action === 'none') return false;",
-    replace: 'if (dead.length > 0) return false;',
+    find: "if (settlement.action === 'none') return { result: 'taken' };",
+    replace: "if (record.holders.length > 0) return { result: 'taken' };",
     shownBy: { test: 'test/virtual/death.test.ts' },
   },
   'release-leaves-its-queue-entry': {

@@ -14,14 +14,15 @@ export const supervisor: Rules = {
     without:
       'A cache still shows the dead process as the holder, and the supervisor undoes later grants.',
     file: 'src/recovery/repair/revoke.ts',
-    find: 'write: () => api.replace(next, fieldManager === undefined ? {} : { fieldManager }),',
+    find: 'write: async () => (await writeRecord(workshop, record, settlement, fieldManager)).outcome,',
     replace: `
       write: async () => {
-        const read = await api.get(first.lease.metadata.name);
+        const read = await workshop.api.get(lease.metadata.name);
         if (read.kind !== 'done') return read;
         const { uid, resourceVersion } = read.body.metadata;
-        const latest = { ...next, metadata: { ...next.metadata, uid, resourceVersion } };
-        return api.replace(latest, fieldManager === undefined ? {} : { fieldManager });
+        const metadata = { ...lease.metadata, uid, resourceVersion };
+        const latest = { ...record, lease: { ...lease, metadata } };
+        return (await writeRecord(workshop, latest, settlement, fieldManager)).outcome;
       },
     `,
     shownBy: { scenario: 'supervisor', seeds: [1, 40], breaks: ['dropped'] },
