@@ -1,6 +1,6 @@
 import { performance } from 'node:perf_hooks';
 import { firstAbort } from '../src/base/abort.ts';
-import { serveDashboard } from '../src/cli/dashboard/serve.ts';
+import { serveDashboard } from '../src/cli/dashboard/serve-dashboard.ts';
 import type { Death } from '../test/chaos/child.ts';
 import { SeededRandom } from '../test/chaos/random.ts';
 import { boardOf, type Board } from './board.ts';

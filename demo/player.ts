@@ -1,4 +1,4 @@
-import type { PanelSource } from '../src/cli/dashboard/serve.ts';
+import type { PanelSource } from '../src/cli/dashboard/serve-dashboard.ts';
 import type { Happening, Panel } from '../src/cli/dashboard/messages.ts';
 import type { DemoEvent } from './events.ts';
 import type { Operation } from './messages.ts';

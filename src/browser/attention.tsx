@@ -5,7 +5,7 @@ import { printable } from '../cli/output/text.ts';
 import { ActionButton } from './dialog.tsx';
 import { Age, Command, State } from './parts.tsx';
 import { hashOf } from './route.ts';
-import { inPlace, matcherOf, slowest } from './rows.ts';
+import { inPlace, matcherOf, slowest } from './shown-rows.ts';
 import { isPointing, useOver } from './hooks.ts';
 import { connection, now, query, rows, setting, troubles } from './store.ts';
 import { clockText, numberText, spanText } from './times.ts';

@@ -6,7 +6,15 @@ import { useAnswer, useOver, useSteadyPlace } from './hooks.ts';
 import { Age, Copy, State } from './parts.tsx';
 import { ask } from './requests.ts';
 import { hashOf } from './route.ts';
-import { countsOf, matcherOf, steady, visible, withRows, wordsIn, type Rows } from './rows.ts';
+import {
+  countsOf,
+  matcherOf,
+  steady,
+  visible,
+  withRows,
+  wordsIn,
+  type Rows,
+} from './shown-rows.ts';
 import { query, rows, setting, troubleOf } from './store.ts';
 import { numberText } from './times.ts';
 

@@ -9,7 +9,7 @@ import {
   type Surroundings,
   type Trouble,
 } from '../cli/dashboard/messages.ts';
-import { changed, type Rows } from './rows.ts';
+import { changed, type Rows } from './shown-rows.ts';
 import { routeOf } from './route.ts';
 
 /** The program sends something every second. */

@@ -1,6 +1,6 @@
 import { asError, isError } from '../base/errors.ts';
 import { pause, type Clock } from '../base/clock.ts';
-import { AgentConnections } from './agent-connections.ts';
+import { ProxyConnections } from './proxy-connections.ts';
 import { readAnswer } from './answer.ts';
 import type { Answer, AnswerHeaders } from './answer-reader.ts';
 import { MOST_SOCKETS, Sockets, type ClusterAccess, type Lane } from './sockets.ts';
@@ -58,7 +58,7 @@ export class Transport implements Requests {
   readonly #sockets: Sockets;
   readonly #turns: Record<Lane, Turns>;
   readonly #endpoint: Endpoint;
-  readonly #connections: RequestConnections | AgentConnections;
+  readonly #connections: RequestConnections | ProxyConnections;
   readonly #watches: WatchConnections;
 
   /** @param limit - milliseconds that a request may take at most, whatever its own deadline */
@@ -73,7 +73,7 @@ export class Transport implements Requests {
     };
     this.#endpoint = new Endpoint(access, clock);
     this.#connections = access.agent
-      ? new AgentConnections(this.#endpoint, this.#sockets)
+      ? new ProxyConnections(this.#endpoint, this.#sockets)
       : new RequestConnections(access, this.#endpoint, clock);
     this.#watches = new WatchConnections(access, this.#endpoint, this.#sockets, clock, this.#heed);
   }

@@ -15,6 +15,6 @@ export type {
   WholeAnswer,
   WatchAnswer,
   WatchSink,
-} from './api-server/request.ts';
+} from './api-server/api-request.ts';
 export type { UserInfo } from './api-server/tokens.ts';
 export type { Clock, Random } from '../base/clock.ts';

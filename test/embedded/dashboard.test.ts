@@ -7,7 +7,7 @@ import { chromium, type Browser, type Page } from 'playwright-core';
 import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { runDemo } from '../../demo/demo.ts';
 import { buildPage } from '../../scripts/page.ts';
-import { serveDashboard, type ServedDashboard } from '../../src/cli/dashboard/serve.ts';
+import { serveDashboard, type ServedDashboard } from '../../src/cli/dashboard/serve-dashboard.ts';
 import { openCluster } from '../../src/cluster/cluster.ts';
 import type { Lease } from '../../src/formats/lease.ts';
 import { connect, type Leasehold } from '../../src/index.ts';

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer, request, type IncomingMessage } from 'node:http';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import type { Message, Page } from '../../src/cli/dashboard/messages.ts';
-import { serveDashboard } from '../../src/cli/dashboard/serve.ts';
+import { serveDashboard } from '../../src/cli/dashboard/serve-dashboard.ts';
 import type { Cluster } from '../../src/cluster/cluster.ts';
 import { systemClock } from '../../src/cluster/system-clock.ts';
 import { listen, transportTo } from './local-server.ts';

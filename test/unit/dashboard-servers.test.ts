@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { LockServers } from '../../src/cli/dashboard/lock-servers.ts';
+import { LockServers } from '../../src/cli/dashboard/inside-servers.ts';
 import { keyOf, type ServicePods } from '../../src/cli/dashboard/messages.ts';
 import { rowsOf } from '../../src/cli/dashboard/rows.ts';
 import { servedSubject } from '../../src/cli/dashboard/subjects.ts';
-import { NOTHING_KNOWN, podsIn, type Pod } from '../../src/cli/dashboard/surroundings.ts';
+import { NOTHING_KNOWN, podsIn, type Pod } from '../../src/cli/dashboard/look-around.ts';
 import { troublesIn } from '../../src/cli/dashboard/troubles.ts';
 import type { Lease } from '../../src/formats/lease.ts';
 import { leaseName } from '../../src/formats/lease-name.ts';

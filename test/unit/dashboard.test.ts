@@ -1,6 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { hashOf, routeOf } from '../../src/browser/route.ts';
-import { changed, inPlace, matcherOf, slowest, steady, visible } from '../../src/browser/rows.ts';
+import {
+  changed,
+  inPlace,
+  matcherOf,
+  slowest,
+  steady,
+  visible,
+} from '../../src/browser/shown-rows.ts';
 import { placed } from '../../src/browser/times.ts';
 import { keyOf, type News, type Row, type Span } from '../../src/cli/dashboard/messages.ts';
 import { actionOn, deletePod } from '../../src/cli/dashboard/actions.ts';
@@ -9,7 +16,7 @@ import { pageOf } from '../../src/cli/dashboard/page.ts';
 import { Picture } from '../../src/cli/dashboard/picture.ts';
 import { rowsOf } from '../../src/cli/dashboard/rows.ts';
 import { servedSubject, subjectIn } from '../../src/cli/dashboard/subjects.ts';
-import { damageIn, NOTHING_KNOWN } from '../../src/cli/dashboard/surroundings.ts';
+import { damageIn, NOTHING_KNOWN } from '../../src/cli/dashboard/look-around.ts';
 import { History, spansOf } from '../../src/cli/dashboard/timeline.ts';
 import { troublesIn } from '../../src/cli/dashboard/troubles.ts';
 import type { Transport } from '../../src/cluster/transport.ts';

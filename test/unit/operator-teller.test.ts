@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { HOLDER_PREFIX } from '../../src/formats/record.ts';
 import { leaseApi } from '../../src/lease/lease-api.ts';
-import { noticesOf } from '../../src/recovery/operator/events.ts';
+import { noticesOf } from '../../src/recovery/operator/event-writer.ts';
 import type { Report } from '../../src/recovery/operator/report.ts';
 import { findHolder, releaseHolder } from '../../src/recovery/repair/release-by-force.ts';
 import { reclaim } from '../../src/recovery/supervisor/reclaim.ts';

@@ -5,11 +5,11 @@ import { advice } from '../output/advice.ts';
 import { Permissions } from './actions.ts';
 import { Dialogs } from './dialogs.ts';
 import { Feed } from './feed.ts';
-import { LockServers } from './lock-servers.ts';
+import { LockServers } from './inside-servers.ts';
 import type { Action, Message, Page, Setting, Surroundings, Trouble } from './messages.ts';
 import { factsOf, pageOf } from './page.ts';
 import { subjectIn } from './subjects.ts';
-import { surroundingsOf } from './surroundings.ts';
+import { surroundingsOf } from './look-around.ts';
 import type { Call, Handlers } from './web-server.ts';
 
 export interface Choice {

@@ -13,7 +13,7 @@ import {
   type SubjectId,
 } from './messages.ts';
 import { Picture } from './picture.ts';
-import { lookAround, NOTHING_KNOWN } from './surroundings.ts';
+import { lookAround, NOTHING_KNOWN } from './look-around.ts';
 import { History } from './timeline.ts';
 
 /** States also change as time passes, without any change of a Lease. */

@@ -2,7 +2,7 @@ import type { Facts } from '../../inspect/facts.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
 import { keyOf, type Row, type Trouble } from './messages.ts';
 import { rowsOf } from './rows.ts';
-import type { Known } from './surroundings.ts';
+import type { Known } from './look-around.ts';
 import { troublesIn } from './troubles.ts';
 
 /** For how long people see that a trouble has ended. */

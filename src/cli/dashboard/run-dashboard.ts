@@ -11,7 +11,7 @@ import { print } from '../output/stdout.ts';
 import { portOf } from '../port-of.ts';
 import type { SignalHandling } from '../signal-receiver.ts';
 import { say } from '../stderr.ts';
-import { serveDashboard } from './serve.ts';
+import { serveDashboard } from './serve-dashboard.ts';
 
 export interface DashboardFlags extends ClusterFlags {
   readonly port?: string;

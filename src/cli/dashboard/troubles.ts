@@ -28,7 +28,7 @@ import {
   type Trouble,
 } from './messages.ts';
 import { livingServers, subjectOf } from './rows.ts';
-import type { Known } from './surroundings.ts';
+import type { Known } from './look-around.ts';
 import { isTerraform, terraformTrouble } from './terraform.ts';
 
 /** A queue that stands still for a minute is shown, with the default ttl of 15 s. */

@@ -27,7 +27,7 @@ import { counted } from '../output/mode-text.ts';
 import { printable } from '../output/text.ts';
 import { mayHoldFor, partyText, seconds } from '../repair/session-text.ts';
 import { say } from '../stderr.ts';
-import type { Locks, Loser } from './locks.ts';
+import type { Locks, Loser } from './with-locks.ts';
 
 const TICK_MS = 1_000;
 

@@ -26,7 +26,7 @@ import { serverPods } from '../output/server-pods.ts';
 import { serverTroubles } from '../output/server-troubles.ts';
 import { printable, shellWord } from '../output/text.ts';
 import { say } from '../stderr.ts';
-import type { Command, Locks, Loser } from './locks.ts';
+import type { Command, Locks, Loser } from './with-locks.ts';
 
 const DEADLINE_MS = 3_000;
 const SESSIONS = 'leasehold.dev/role=session';

@@ -2,7 +2,7 @@ import type { Cluster } from '../../cluster/cluster.ts';
 import { connectTo } from '../../api/connect.ts';
 import { LeaseholdError } from '../../base/errors.ts';
 import type { EventLogger } from '../../api/log.ts';
-import { EventWriter } from './events.ts';
+import { EventWriter } from './event-writer.ts';
 import { operatorLog, type Report } from './report.ts';
 import { Metrics } from './metrics.ts';
 import { Operator, type OperatorParts } from './operator.ts';

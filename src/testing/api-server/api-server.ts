@@ -10,7 +10,7 @@ import { LockServers } from '../lock-servers.ts';
 import { ApiHandler } from './handler.ts';
 import { Listener, type InterruptionOptions, type Served } from './listener.ts';
 import { textAt } from './object.ts';
-import type { StoreState } from './store.ts';
+import type { StoreState } from './object-store.ts';
 import { podBinding } from './tokens.ts';
 
 /** The complete state of a server, as a value that JSON can hold. Another server can continue with it. */

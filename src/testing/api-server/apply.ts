@@ -13,11 +13,11 @@ import {
   type ManagedFieldsEntry,
 } from './object.ts';
 import type { WriteOptions } from './options.ts';
-import type { Route } from './request.ts';
+import type { Route } from './api-request.ts';
 import { groupVersion, inVersion, type Resource } from './resources.ts';
 import { fieldSchema, resolved, type Schema } from './schema.ts';
-import { badRequest, conflict, StatusError } from './status.ts';
-import type { Context } from './store.ts';
+import { badRequest, conflict, StatusError } from './api-status.ts';
+import type { Context } from './object-store.ts';
 import { checkName, routeKey, update, type Updated } from './update.ts';
 
 /** The type says YAML, but kubectl and client-go send JSON. */

@@ -3,7 +3,7 @@ import { decode, joined, type Decoded } from './decode.ts';
 import { isJsonObject, printed, type Json, type KubeObject } from './object.ts';
 import type { FieldValidation } from './options.ts';
 import { groupVersion, RESOURCES, toStored, type Resource } from './resources.ts';
-import { badRequest, StatusError } from './status.ts';
+import { badRequest, StatusError } from './api-status.ts';
 
 const MOST_BODY_BYTES = 3 * 1024 * 1024;
 const SUMMARY_LENGTH = 30;

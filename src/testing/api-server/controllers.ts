@@ -2,7 +2,7 @@ import { create, ordered } from './create.ts';
 import { withMetadata, type KubeObject } from './object.ts';
 import type { DeleteOptions } from './options.ts';
 import { RESOURCES, storageResource } from './resources.ts';
-import { keyOf, type Context, type StoreEvent } from './store.ts';
+import { keyOf, type Context, type StoreEvent } from './object-store.ts';
 import { COLLECTOR, remove, withoutCollector } from './update.ts';
 
 /** Controllers of a real cluster react with a similar delay. */

@@ -11,8 +11,15 @@ import {
 } from './object.ts';
 import type { WriteOptions } from './options.ts';
 import { storageResource, type Resource } from './resources.ts';
-import { alreadyExists, badRequest, forbidden, invalid, notFound, StatusError } from './status.ts';
-import { keyOf, type Context } from './store.ts';
+import {
+  alreadyExists,
+  badRequest,
+  forbidden,
+  invalid,
+  notFound,
+  StatusError,
+} from './api-status.ts';
+import { keyOf, type Context } from './object-store.ts';
 import { validate } from './validation.ts';
 
 /** Stores a new object. */

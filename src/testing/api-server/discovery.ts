@@ -1,7 +1,7 @@
-import type { Call, Result } from './request.ts';
+import type { Call, Result } from './api-request.ts';
 import { groupVersion, RESOURCES, type Resource } from './resources.ts';
 import { resolved, type Schema } from './schema.ts';
-import { methodNotAllowed } from './status.ts';
+import { methodNotAllowed } from './api-status.ts';
 
 interface GroupVersion {
   readonly group: string;

@@ -24,10 +24,10 @@ import {
   type Result,
   type Route,
   type WatchAnswer,
-} from './request.ts';
+} from './api-request.ts';
 import { review } from './reviews.ts';
-import { deleted, methodNotAllowed, notFound, StatusError, versionTooLarge } from './status.ts';
-import { Store, type Context, type StoreState } from './store.ts';
+import { deleted, methodNotAllowed, notFound, StatusError, versionTooLarge } from './api-status.ts';
+import { Store, type Context, type StoreState } from './object-store.ts';
 import { Tokens, type UserInfo } from './tokens.ts';
 import { remove, replace, routeKey, type Updated } from './update.ts';
 import { prepareWatch, WatchHub, type WatchDialect } from './watches.ts';

@@ -5,8 +5,8 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { ServingCertificate } from '../../base/certificates.ts';
 import type { ApiHandler } from './handler.ts';
-import type { ApiAnswer, ApiRequest, WatchAnswer } from './request.ts';
-import { StatusError } from './status.ts';
+import type { ApiAnswer, ApiRequest, WatchAnswer } from './api-request.ts';
+import { StatusError } from './api-status.ts';
 
 /** If a client has this much unread data, its watch is closed. The API server does the same. */
 const MOST_UNREAD_BYTES = 16 * 1024 * 1024;

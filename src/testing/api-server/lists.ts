@@ -4,8 +4,8 @@ import type { ListOptions } from './options.ts';
 import type { ListPart } from './representation.ts';
 import type { Resource } from './resources.ts';
 import { parseFieldSelector, parseLabelSelector } from './selectors.ts';
-import { badRequest, expired, StatusError, versionTooLarge } from './status.ts';
-import { keyOf, type Context, type Store } from './store.ts';
+import { badRequest, expired, StatusError, versionTooLarge } from './api-status.ts';
+import { keyOf, type Context, type Store } from './object-store.ts';
 
 /** The objects that a list or a watch selects. */
 export interface Selection {

@@ -9,7 +9,7 @@ import {
   tooLong,
   type Cause,
   type StatusError,
-} from './status.ts';
+} from './api-status.ts';
 
 export type FieldValidation = 'Ignore' | 'Warn' | 'Strict';
 

@@ -4,11 +4,11 @@ import { withNamespace } from './create.ts';
 import { decode, type DecoderWords } from './decode.ts';
 import { isJsonObject, isSameJson, type Json } from './object.ts';
 import type { WriteOptions } from './options.ts';
-import type { Route } from './request.ts';
+import type { Route } from './api-request.ts';
 import { groupVersion, toVersion, type Resource } from './resources.ts';
-import { badRequest, invalidValue, notFound, StatusError } from './status.ts';
+import { badRequest, invalidValue, notFound, StatusError } from './api-status.ts';
 import { fieldSchema, type Schema } from './schema.ts';
-import type { Context } from './store.ts';
+import type { Context } from './object-store.ts';
 import { checkName, routeKey, update } from './update.ts';
 
 const JSON_PATCH = 'application/json-patch+json';

@@ -9,7 +9,7 @@ import {
   TIME,
   type Schema,
 } from './schema.ts';
-import { badRequest } from './status.ts';
+import { badRequest } from './api-status.ts';
 
 /** Sent by Go clients, partly by kubectl, for types that they know. */
 export const PROTOBUF = 'application/vnd.kubernetes.protobuf';

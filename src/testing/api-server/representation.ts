@@ -1,6 +1,6 @@
 import type { KubeObject } from './object.ts';
 import { groupVersion, toVersion, type Resource } from './resources.ts';
-import { badRequest, StatusError } from './status.ts';
+import { badRequest, StatusError } from './api-status.ts';
 import { tableOf } from './tables.ts';
 
 /** How the client wants objects: complete, only their metadata, or as rows of a table. */

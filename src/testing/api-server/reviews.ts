@@ -1,7 +1,7 @@
 import { unlessThrown } from '../../base/errors.ts';
 import { randomUuid } from './create.ts';
 import { formatTime, isJsonObject, objectAt, textAt, type Json } from './object.ts';
-import type { Call, Result } from './request.ts';
+import type { Call, Result } from './api-request.ts';
 import { storageResource } from './resources.ts';
 import {
   badRequest,
@@ -10,8 +10,8 @@ import {
   invalidValue,
   methodNotAllowed,
   notFound,
-} from './status.ts';
-import type { Context } from './store.ts';
+} from './api-status.ts';
+import type { Context } from './object-store.ts';
 import { podBinding, type PodBinding, type Tokens } from './tokens.ts';
 
 const DEFAULT_TOKEN_SECONDS = 3_600;

@@ -1,5 +1,5 @@
 import type { Resource } from './resources.ts';
-import { badRequest } from './status.ts';
+import { badRequest } from './api-status.ts';
 import { labelValueProblems, qualifiedNameProblems } from './validation.ts';
 
 type LabelSelector = (labels: Readonly<Record<string, string>>) => boolean;

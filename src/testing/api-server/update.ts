@@ -18,7 +18,7 @@ import {
   type ManagedFieldsEntry,
 } from './object.ts';
 import type { DeleteOptions, Propagation, WriteOptions } from './options.ts';
-import type { Route } from './request.ts';
+import type { Route } from './api-request.ts';
 import { storageResource, type Resource } from './resources.ts';
 import {
   badRequest,
@@ -30,8 +30,8 @@ import {
   notFound,
   StatusError,
   type Cause,
-} from './status.ts';
-import type { Context } from './store.ts';
+} from './api-status.ts';
+import type { Context } from './object-store.ts';
 import { validate, validateUpdate } from './validation.ts';
 
 export interface Updated {

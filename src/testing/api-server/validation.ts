@@ -7,7 +7,7 @@ import {
   type ObjectMeta,
 } from './object.ts';
 import type { Resource } from './resources.ts';
-import { forbiddenValue, invalidValue, required, tooLong, type Cause } from './status.ts';
+import { forbiddenValue, invalidValue, required, tooLong, type Cause } from './api-status.ts';
 
 const MOST_ANNOTATION_BYTES = 262_144;
 

@@ -3,9 +3,9 @@ import { parseVersion, selected, type Selection } from './lists.ts';
 import { withMetadata, type KubeObject } from './object.ts';
 import { optionProblem, type ListOptions } from './options.ts';
 import { representChange, type Representation } from './representation.ts';
-import type { WatchSink } from './request.ts';
-import { expired, forbiddenValue, StatusError, versionTooLarge } from './status.ts';
-import type { Context, Store, StoreEvent } from './store.ts';
+import type { WatchSink } from './api-request.ts';
+import { expired, forbiddenValue, StatusError, versionTooLarge } from './api-status.ts';
+import type { Context, Store, StoreEvent } from './object-store.ts';
 
 /**
  * How watches are answered:

@@ -4,7 +4,7 @@ import type { Outcome } from '../../cluster/outcome.ts';
 import type { KubeRequest, Requests } from '../../cluster/transport.ts';
 import type { WatchStream } from '../../cluster/watch-stream.ts';
 import type { ApiHandler } from '../api-server/handler.ts';
-import type { ApiAnswer, WatchAnswer } from '../api-server/request.ts';
+import type { ApiAnswer, WatchAnswer } from '../api-server/api-request.ts';
 import type { Host } from './host.ts';
 import { renew } from './renewal.ts';
 import { VirtualStream } from './stream.ts';

@@ -7,7 +7,7 @@ import {
   type Json,
   type KubeObject,
 } from '../api-server/object.ts';
-import type { Store } from '../api-server/store.ts';
+import type { Store } from '../api-server/object-store.ts';
 
 const LEASE_PATH = /^\/apis\/coordination\.k8s\.io\/v1\/namespaces\/([^/]+)\/leases\/([^/]+)$/;
 /** As a client writes it and the API server returns it. */

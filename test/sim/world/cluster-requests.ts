@@ -2,7 +2,7 @@ import type { Outcome } from '../../../src/cluster/outcome.ts';
 import type { KubeRequest } from '../../../src/cluster/transport.ts';
 import type { WatchStream } from '../../../src/cluster/watch-stream.ts';
 import type { ApiHandler } from '../../../src/testing/api-server/handler.ts';
-import type { ApiAnswer } from '../../../src/testing/api-server/request.ts';
+import type { ApiAnswer } from '../../../src/testing/api-server/api-request.ts';
 import { DirectAnswers } from '../../../src/testing/virtual/direct-requests.ts';
 import type { Host } from '../../../src/testing/virtual/host.ts';
 import type { ApiServer } from './control-plane.ts';

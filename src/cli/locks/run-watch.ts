@@ -7,7 +7,7 @@ import { jsonLine } from '../output/json.ts';
 import { print } from '../output/stdout.ts';
 import type { SignalHandling } from '../signal-receiver.ts';
 import { say } from '../stderr.ts';
-import { withLocks, type Viewer, type WatchFlags } from './locks.ts';
+import { withLocks, type Viewer, type WatchFlags } from './with-locks.ts';
 
 export async function watch(flags: WatchFlags, signals: SignalHandling): Promise<number> {
   const { name, output, server, allNamespaces = false } = flags;

@@ -1,7 +1,7 @@
 import { Option, type Command } from 'commander';
 import { addClusterOptions } from '../connection-options.ts';
 import { plainExitCodesHelp } from '../exit-codes.ts';
-import type { WatchFlags } from '../locks/locks.ts';
+import type { WatchFlags } from '../locks/with-locks.ts';
 import { SignalHandling } from '../signal-receiver.ts';
 
 const MANUAL = `
@@ -56,7 +56,7 @@ export function addWatchCommand(program: Command): void {
     .addHelpText('after', MANUAL + EXIT_CODES)
     .action(async (name: string | undefined, flags: Omit<WatchFlags, 'name'>) => {
       const signals = new SignalHandling();
-      const { watch } = await import('../locks/watch.ts');
+      const { watch } = await import('../locks/run-watch.ts');
       process.exitCode = await watch({ ...flags, name }, signals);
     });
 }

@@ -7,7 +7,7 @@ import { counted } from '../output/mode-text.ts';
 import { shellWord } from '../output/text.ts';
 import { repair, type RepairRun } from '../repair/repair-run.ts';
 import { partyText, sessionResult, sessionText } from '../repair/session-text.ts';
-import { withLocks, type HeldLock, type ReleaseFlags } from './locks.ts';
+import { withLocks, type HeldLock, type ReleaseFlags } from './with-locks.ts';
 
 const PATIENCE_MS = 5_000;
 const LOOK_EVERY_MS = 250;

@@ -8,7 +8,7 @@ import { openCluster } from '../open-cluster.ts';
 import { description } from '../output/description.ts';
 import { jsonLines } from '../output/json.ts';
 import { printLines } from '../output/stdout.ts';
-import { withLocks } from './locks.ts';
+import { withLocks } from './with-locks.ts';
 
 export interface DescribeFlags extends ClusterFlags {
   readonly output?: 'json';

@@ -1,7 +1,7 @@
 import { Option, type Command } from 'commander';
 import { addClusterOptions } from '../connection-options.ts';
 import { plainExitCodesHelp } from '../exit-codes.ts';
-import type { DescribeFlags } from '../locks/describe.ts';
+import type { DescribeFlags } from '../locks/run-describe.ts';
 
 const MANUAL = `
 Shows everything that the Leases say about one lock, election, schedule or
@@ -45,7 +45,7 @@ export function addDescribeCommand(program: Command): void {
   addClusterOptions(command)
     .addHelpText('after', MANUAL + EXIT_CODES)
     .action(async (name: string, flags: DescribeFlags) => {
-      const { describe } = await import('../locks/describe.ts');
+      const { describe } = await import('../locks/run-describe.ts');
       process.exitCode = await describe(name, flags);
     });
 }

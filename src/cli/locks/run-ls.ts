@@ -4,7 +4,7 @@ import { deadlockLines, listing } from '../output/listing.ts';
 import { jsonListLines } from '../output/json.ts';
 import { printLines } from '../output/stdout.ts';
 import { openCluster } from '../open-cluster.ts';
-import { withLocks, type ListFlags } from './locks.ts';
+import { withLocks, type ListFlags } from './with-locks.ts';
 
 export async function list(flags: ListFlags): Promise<number> {
   const { allNamespaces = false, output, server } = flags;

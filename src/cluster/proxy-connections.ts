@@ -14,7 +14,7 @@ interface Connecting {
 }
 
 /** Sends ordinary requests through a proxy, with Node's client. */
-export class AgentConnections {
+export class ProxyConnections {
   readonly #endpoint: Endpoint;
   readonly #sockets: Sockets;
 

@@ -81,7 +81,7 @@ function loadServer() {
     import('../../testing/index.ts'),
     import('../../testing/api-server/state-file.ts'),
     import('../../testing/connect-to-server.ts'),
-    import('../dashboard/serve.ts'),
+    import('../dashboard/serve-dashboard.ts'),
   ]);
 }
 
