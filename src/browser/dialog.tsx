@@ -19,7 +19,7 @@ import {
 import { listed, printable } from '../cli/output/text.ts';
 import { useAnswer } from './hooks.ts';
 import { Age, Command, Facts, Moment, State } from './parts.tsx';
-import { ask, askAbout } from './requests.ts';
+import { request, requestAbout } from './requests.ts';
 import { now } from './store.ts';
 import { withClockTimes } from './times.ts';
 
@@ -172,7 +172,7 @@ function useRepair(action: Action) {
   const open = useRef<string>(undefined);
   const turn = useRef(0);
   const decline = (id: string | undefined): void => {
-    if (id !== undefined) void ask(['repairs', id], { isYes: false }).catch(() => undefined);
+    if (id !== undefined) void request(['repairs', id], { isYes: false }).catch(() => undefined);
   };
   const during = async (work: (isCurrent: () => boolean) => Promise<void>): Promise<void> => {
     const mine = turn.current;
@@ -198,7 +198,7 @@ function useRepair(action: Action) {
     isBusy,
     look: (values: Values): void =>
       void during(async (isCurrent) => {
-        const next = await ask<Question>(['repairs'], { action, values });
+        const next = await request<Question>(['repairs'], { action, values });
         if (!isCurrent()) {
           decline(next.id);
           return;
@@ -210,7 +210,7 @@ function useRepair(action: Action) {
     confirm: (id: string, values: Values): void =>
       void during(async (isCurrent) => {
         open.current = undefined;
-        const next = await ask<Outcome>(['repairs', id], { isYes: true, values });
+        const next = await request<Outcome>(['repairs', id], { isYes: true, values });
         if (isCurrent()) setOutcome(next);
       }),
   };
@@ -300,7 +300,7 @@ const MOST_NAMES = 5;
 
 /** Looks at the lock until these holders have released it. */
 function Watched({ watch: { lock, attempts, text, next } }: { watch: Watch }) {
-  const read = (): Promise<Page> => askAbout<Page>('pages', lock);
+  const read = (): Promise<Page> => requestAbout<Page>('pages', lock);
   const page = useAnswer(keyOf(lock), read, LOOK_EVERY_MS);
   const view = page?.view?.kind === 'Lock' ? page.view : undefined;
   const holders = view?.holders ?? [];

@@ -9,7 +9,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
  */
 export function useAnswer<Answer>(
   about: string,
-  ask: () => Promise<Answer>,
+  load: () => Promise<Answer>,
   every: number,
   delay = 0,
 ): Answer | undefined {
@@ -26,7 +26,7 @@ export function useAnswer<Answer>(
         plan(every);
         return;
       }
-      ask().then(
+      load().then(
         (value) => {
           const text = JSON.stringify(value);
           // The same answer changes nothing on the page.

@@ -4,7 +4,7 @@ import { keyOf, KINDS, type Found, type Kind, type Row } from '../cli/dashboard/
 import { printable } from '../cli/output/text.ts';
 import { useAnswer, useOver, useSteadyPlace } from './hooks.ts';
 import { Age, Copy, State } from './parts.tsx';
-import { ask } from './requests.ts';
+import { request } from './requests.ts';
 import { hashOf } from './route.ts';
 import {
   countsOf,
@@ -37,7 +37,7 @@ function useServed(): void {
   const wanted = hasServers.value ? query.value.trim() : '';
   const find = (): Promise<Found> => {
     const names = new Set([wanted, ...wordsIn(wanted)].filter(Boolean));
-    return ask<Found>(['found', ...[...names].slice(0, MOST_NAMES)]);
+    return request<Found>(['found', ...[...names].slice(0, MOST_NAMES)]);
   };
   const found = useAnswer(wanted, find, SEARCH_SERVERS_EVERY_MS, TYPING_MS) ?? NOTHING;
   useEffect(() => {

@@ -1,7 +1,7 @@
 import type { Card, Group, Happening } from '../cli/dashboard/messages.ts';
 import { printable } from '../cli/output/text.ts';
 import { Age, State } from './parts.tsx';
-import { ask } from './requests.ts';
+import { request } from './requests.ts';
 import { connection, panel } from './store.ts';
 
 export function PanelPart() {
@@ -56,7 +56,7 @@ function OneCard({ card: { name, tone, state, figure, text, buttons } }: { card:
               aria-label={`${label} ${name}`}
               disabled={isDisabled || !isLive}
               // If it fails, the header tells that the program does not answer.
-              onClick={() => void ask(['panel'], act).catch(() => undefined)}
+              onClick={() => void request(['panel'], act).catch(() => undefined)}
             >
               {label}
             </button>

@@ -1,7 +1,7 @@
 import type { SubjectId } from '../cli/dashboard/messages.ts';
 
 /** Asks the program that serves this page, and nobody else. A request with a body may change something. */
-export async function ask<Answer>(path: readonly string[], body?: unknown): Promise<Answer> {
+export async function request<Answer>(path: readonly string[], body?: unknown): Promise<Answer> {
   const response = await fetch(
     `/${path.map(encodeURIComponent).join('/')}`,
     body === undefined ? {} : { method: 'POST', body: JSON.stringify(body) },
@@ -11,9 +11,9 @@ export async function ask<Answer>(path: readonly string[], body?: unknown): Prom
   return result;
 }
 
-export function askAbout<Answer>(
+export function requestAbout<Answer>(
   what: 'pages' | 'surroundings' | 'inside',
   { kind, namespace, lease }: SubjectId,
 ): Promise<Answer> {
-  return ask<Answer>([what, kind, namespace, lease]);
+  return request<Answer>([what, kind, namespace, lease]);
 }

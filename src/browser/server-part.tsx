@@ -3,7 +3,7 @@ import { printable } from '../cli/output/text.ts';
 import type { LockServerView } from '../inspect/views.ts';
 import { useAnswer } from './hooks.ts';
 import { Age, Facts, Moment, nodeOf, Section, State, Table } from './parts.tsx';
-import { askAbout } from './requests.ts';
+import { requestAbout } from './requests.ts';
 import { hashOf } from './route.ts';
 import { numberText } from './times.ts';
 
@@ -62,7 +62,7 @@ export function ServerPart({
 /** The first locks. The servers are asked for them as long as this is shown. */
 function Locks({ view: { namespace, lease, name, parts } }: { view: LockServerView }) {
   const server = { kind: 'server', namespace, lease } as const;
-  const inside = useAnswer(hashOf(server), () => askAbout<Inside>('inside', server), EVERY_MS);
+  const inside = useAnswer(hashOf(server), () => requestAbout<Inside>('inside', server), EVERY_MS);
   if (!inside) return <p class="calm">Asking the servers for their locks …</p>;
   const { rows, total, recovering, problem } = inside;
   return (

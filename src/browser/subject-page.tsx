@@ -17,7 +17,7 @@ import type { DeadlockView, EventView, HolderView } from '../inspect/views.ts';
 import { ActionButton } from './dialog.tsx';
 import { useAnswer } from './hooks.ts';
 import { Command, Facts, Moment, Section, State } from './parts.tsx';
-import { askAbout } from './requests.ts';
+import { requestAbout } from './requests.ts';
 import { around, now, revision, rows, setting, troubles } from './store.ts';
 import { Timeline } from './timeline.tsx';
 import { clockText } from './times.ts';
@@ -28,7 +28,7 @@ const MOST_NAMES = 5;
 
 export function SubjectPage({ shown }: { shown: SubjectId }) {
   const [read, setPage] = useState<Page>();
-  const readPage = (): Promise<Page> => askAbout<Page>('pages', shown);
+  const readPage = (): Promise<Page> => requestAbout<Page>('pages', shown);
   const told = troubles.value.find((one) => keyOf(one) === keyOf(shown));
   // Its sentence also changes when a process ends, which the Lease of the lock does not tell.
   useOne(readPage, setPage, `${String(revision.value)} ${told?.sentence ?? ''}`);
@@ -37,7 +37,7 @@ export function SubjectPage({ shown }: { shown: SubjectId }) {
   const page = served ?? read;
   const holders = page?.spans.filter(({ until }) => until === null).map(({ who }) => who) ?? [];
   const unreadable = page?.view?.kind === 'Lock' ? page.view.unreadableHolders : [];
-  const look = (): Promise<Surroundings> => askAbout<Surroundings>('surroundings', shown);
+  const look = (): Promise<Surroundings> => requestAbout<Surroundings>('surroundings', shown);
   useOne(look, (next) => (around.value = next), [...holders, ...unreadable].join());
   useEffect(() => () => (around.value = undefined), []);
   const row = rows.value.get(keyOf(shown));

@@ -121,11 +121,11 @@ function parse(
 /** Offers nothing if the cluster cannot be asked. */
 async function inCluster(
   flags: ClusterFlags,
-  ask: (cluster: Cluster) => Promise<Offer[]>,
+  offers: (cluster: Cluster) => Promise<Offer[]>,
 ): Promise<readonly Offer[]> {
   try {
     const { openCluster } = await import('../cluster/cluster.ts');
-    return await ask(await openCluster(flags));
+    return await offers(await openCluster(flags));
   } catch {
     return [];
   }

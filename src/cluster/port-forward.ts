@@ -41,7 +41,7 @@ export async function forwardPort(
   const resource = `/api/v1/namespaces/${namespace}/pods/${pod}/portforward`;
   const url = new URL(endpoint.path(resource, `ports=${String(port)}`), access.server);
   const sockets = new Sockets(access, clock);
-  const ask = async (refused: boolean): Promise<Outcome<Duplex>> => {
+  const upgrade = async (refused: boolean): Promise<Outcome<Duplex>> => {
     const headers = await endpoint.headers(refused, until - clock.now(), signal);
     if (isError(headers)) return unanswered(headers);
     const socket = new WebSocket(url, PROTOCOL, {
@@ -55,8 +55,8 @@ export async function forwardPort(
     return opened(socket, signal);
   };
   try {
-    const outcome = await ask(false);
-    return outcome.kind === 'refused' && outcome.status === 401 ? await ask(true) : outcome;
+    const outcome = await upgrade(false);
+    return outcome.kind === 'refused' && outcome.status === 401 ? await upgrade(true) : outcome;
   } catch (error) {
     // Such as a certificate that OpenSSL cannot read.
     return unanswered(asError(error));

@@ -20,12 +20,12 @@ export function mayHoldBeside(
 
 /** Whether two programs disagree about a name: whether it is a semaphore, or how many permits that has. */
 export function contradicts(
-  ask: { readonly mode: Mode; readonly of?: number },
+  wanted: { readonly mode: Mode; readonly of?: number },
   entry: Entry,
 ): boolean {
   if (entry.version > FORMAT_VERSION) return false;
-  if (ask.mode !== 'permit' && entry.mode !== 'permit') return false;
-  return entry.mode !== ask.mode || entry.of !== ask.of;
+  if (wanted.mode !== 'permit' && entry.mode !== 'permit') return false;
+  return entry.mode !== wanted.mode || entry.of !== wanted.of;
 }
 
 /** The number of permits that counts for the program of this entry. */

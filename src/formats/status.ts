@@ -65,11 +65,11 @@ export interface StatusReader {
   ofLease(free: Lease, options?: StatusOptions): Promise<Status>;
   /**
    * @param lock - of this lock server
-   * @param ask - resolves with what the server tells of it
+   * @param query - resolves with what the server tells of it
    */
   ofServed(
     lock: { readonly name: string; readonly server: string },
-    ask: () => Promise<unknown>,
+    query: () => Promise<unknown>,
     options?: StatusOptions,
   ): Promise<Status>;
 }

@@ -23,7 +23,7 @@ const UNKNOWN: StatusEntry = {
   ...{ mode: null, permits: null, fence: null, metadata: null },
 };
 
-interface Source {
+interface ReadingParts {
   readonly api: Pick<LeaseApi, 'get' | 'namespace'>;
   readonly clock: Clock;
 }
@@ -41,8 +41,8 @@ interface Look {
  *
  * @param closing - aborts when the client closes
  */
-export function statusReader(source: Source, closing: AbortSignal): StatusReader {
-  const { namespace } = source.api;
+export function statusReader(parts: ReadingParts, closing: AbortSignal): StatusReader {
+  const { namespace } = parts.api;
   const reading = async (
     name: string,
     { signal }: StatusOptions = {},
@@ -50,7 +50,7 @@ export function statusReader(source: Source, closing: AbortSignal): StatusReader
   ): Promise<Status> => {
     const { signal: end, unlink } = linked([closing, signal]);
     try {
-      const read = end.aborted ? undefined : settled(() => new Leases(source, end), look);
+      const read = end.aborted ? undefined : settled(() => new Leases(parts, end), look);
       const status = await unlessAborted(Promise.resolve(read), end);
       if (status) return status;
     } finally {
@@ -67,9 +67,9 @@ export function statusReader(source: Source, closing: AbortSignal): StatusReader
         const facts = checkKind(found?.facts, factsOf(free));
         return { facts, around: await leases.namedBy(facts), version: found?.version };
       }),
-    ofServed: ({ name, server }, ask, options) =>
+    ofServed: ({ name, server }, query, options) =>
       reading(name, options, async (leases) => {
-        const { lock } = (await ask()) as { readonly lock: ToldLock | null };
+        const { lock } = (await query()) as { readonly lock: ToldLock | null };
         const nobody = { lock: name, holders: [], holding: 0, weight: 0, queue: [], waiting: 0 };
         const told = lock ?? nobody;
         const around = await leases.sessionsOf([...told.holders, ...told.queue]);
@@ -113,23 +113,23 @@ function kindOf(facts: Facts): string | undefined {
 
 /** The Leases that one look reads. */
 class Leases {
-  readonly #source: Source;
+  readonly #parts: ReadingParts;
   readonly #signal: AbortSignal;
   #serverTime: number | undefined;
 
-  constructor(source: Source, signal: AbortSignal) {
-    this.#source = source;
+  constructor(parts: ReadingParts, signal: AbortSignal) {
+    this.#parts = parts;
     this.#signal = signal;
   }
 
   /** The server's clock at its first answer: milliseconds since the epoch. */
   get at(): number {
-    return this.#serverTime ?? this.#source.clock.wall();
+    return this.#serverTime ?? this.#parts.clock.wall();
   }
 
   /** @throws LeaseholdError if it cannot be read */
   async read(name: string): Promise<{ facts: Facts; version: string | undefined } | undefined> {
-    const answer = await this.#source.api.get(name, { signal: this.#signal });
+    const answer = await this.#parts.api.get(name, { signal: this.#signal });
     const found = foundBy(answer, `Lease ${name}`);
     if (!found) return undefined;
     this.#serverTime ??= found.serverTime;

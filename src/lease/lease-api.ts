@@ -81,9 +81,9 @@ export function leaseApi(
     const { method } = request;
     const path = method === 'POST' ? collection : `${collection}/${name}`;
     const query = fieldManager === undefined ? {} : { query: { fieldManager } };
-    const ask = (): Promise<Outcome<unknown>> =>
+    const once = (): Promise<Outcome<unknown>> =>
       requests.request({ deadline, path, ...request, ...limits, ...query });
-    const outcome = await permissions.judge(method.toLowerCase(), ask, () => get(name, limits));
+    const outcome = await permissions.judge(method.toLowerCase(), once, () => get(name, limits));
     return outcome.kind === 'done' ? leaseIn(outcome, name, method === 'DELETE') : outcome;
   };
   const get: LeaseApi['get'] = (name, limits) => send(name, { method: 'GET' }, limits);
@@ -111,9 +111,9 @@ export function leaseApi(
     },
     openWatch: (name, query, deadline, signal) => {
       const selected = { ...query, watch: 'true', fieldSelector: `metadata.name=${name}` };
-      const ask = (): Promise<Outcome<WatchStream>> =>
+      const once = (): Promise<Outcome<WatchStream>> =>
         requests.openWatch(collection, selected, deadline, signal);
-      return permissions.judge('watch', ask, () => get(name, { signal }));
+      return permissions.judge('watch', once, () => get(name, { signal }));
     },
   };
 }

@@ -41,7 +41,7 @@ const SHARING: Readonly<Record<Mode, Sharing>> = {
 };
 
 /** The acquisition for the caller that waits first. */
-interface Asking {
+interface Acquiring {
   readonly weight: number | undefined;
   readonly giveUp: AbortController;
   attempt?: Attempt;
@@ -72,7 +72,7 @@ export class Cohort implements Granter {
   readonly #sharing: Sharing;
   readonly #onIdle: () => void;
   readonly #waiters = new LocalQueue();
-  #asking: Asking | undefined;
+  #acquiring: Acquiring | undefined;
   /** Those that hold or are leaving. */
   readonly #entries = new Set<HolderEntry>();
   /** Ends a try, beside which nobody may ask for the lock, when somebody waits. */
@@ -114,9 +114,9 @@ export class Cohort implements Granter {
     this.#pump();
     return () => {
       if (!this.#waiters.leave(waiter)) return undefined;
-      const asking = this.#asking;
+      const acquiring = this.#acquiring;
       this.#pump();
-      return asking?.giveUp.signal.aborted ? asking.over : undefined;
+      return acquiring?.giveUp.signal.aborted ? acquiring.over : undefined;
     };
   }
 
@@ -127,7 +127,7 @@ export class Cohort implements Granter {
     if (open) return open.give(this, caller, 'local');
     const giveWay = new AbortController();
     if (!this.#sharing.mayAskBeside) {
-      if (this.#asking || this.#giveWay || this.#blocking) return undefined;
+      if (this.#acquiring || this.#giveWay || this.#blocking) return undefined;
       this.#giveWay = giveWay;
     }
     const { signal: stop, unlink } = linked([this.#closing.signal, giveWay.signal, signal]);
@@ -151,7 +151,7 @@ export class Cohort implements Granter {
 
   /** The attempt of this process that has to get on before any caller that waits here does. */
   get behind(): string | undefined {
-    return this.#asking?.attempt?.id ?? this.#blocking?.id;
+    return this.#acquiring?.attempt?.id ?? this.#blocking?.id;
   }
 
   /** The next caller takes over; if there is none, the entry leaves the record with its last caller. */
@@ -187,7 +187,7 @@ export class Cohort implements Granter {
     this.#closing.abort();
     this.#cancelLinger();
     for (const waiter of this.#waiters.takeAll()) waiter.reject(closed());
-    this.#asking?.giveUp.abort();
+    this.#acquiring?.giveUp.abort();
     // Work may close the client in its first step: only after that step its hold knows of the work.
     await Promise.resolve();
     // What is on its way may end in a hold.
@@ -223,15 +223,17 @@ export class Cohort implements Granter {
   #pump(): void {
     for (const entry of this.#entries) this.#letIn(entry);
     const { first } = this.#waiters;
-    if (this.#asking) {
-      if (!first || first.weight !== this.#asking.weight) this.#asking.giveUp.abort();
+    if (this.#acquiring) {
+      if (!first || first.weight !== this.#acquiring.weight) this.#acquiring.giveUp.abort();
     } else if (!first) {
       this.#linger();
     } else if (!this.#giveWay && !this.#blocking) {
       this.#cancelLinger();
-      const asking: Asking = { weight: first.weight, giveUp: new AbortController() };
-      this.#asking = asking;
-      asking.over = this.#track(inBackground(this.#clock, () => this.#ask(asking, first.data)));
+      const acquiring: Acquiring = { weight: first.weight, giveUp: new AbortController() };
+      this.#acquiring = acquiring;
+      acquiring.over = this.#track(
+        inBackground(this.#clock, () => this.#acquire(acquiring, first.data)),
+      );
     }
   }
 
@@ -242,15 +244,15 @@ export class Cohort implements Granter {
     }
   }
 
-  async #ask(asking: Asking, data: string | undefined): Promise<void> {
-    const { weight, giveUp } = asking;
+  async #acquire(acquiring: Acquiring, data: string | undefined): Promise<void> {
+    const { weight, giveUp } = acquiring;
     const target = this.#targetFor(weight);
     let grant: Grant | undefined;
     try {
       grant = await acquire(target, giveUp.signal, data, {
         begins: (attempt) => {
-          this.#expire(asking.attempt);
-          asking.attempt = attempt;
+          this.#expire(acquiring.attempt);
+          acquiring.attempt = attempt;
         },
         step: (task) => {
           const { first } = this.#waiters;
@@ -263,8 +265,8 @@ export class Cohort implements Granter {
         for (const waiter of this.#waiters.takeAll()) waiter.reject(error);
       }
     }
-    this.#asking = undefined;
-    if (!grant) this.#expire(asking.attempt);
+    this.#acquiring = undefined;
+    if (!grant) this.#expire(acquiring.attempt);
     if (grant) {
       const entry = this.#enter(target, grant);
       // The first may have given up meanwhile, and the next may want another number of permits.
@@ -287,7 +289,7 @@ export class Cohort implements Granter {
       grant,
       (reason) => this.#lost(entry, reason),
       // All of them look at one view.
-      () => this.#asking !== undefined || this.#entries.size > 1,
+      () => this.#acquiring !== undefined || this.#entries.size > 1,
     );
     this.#entries.add(entry);
     return entry;

@@ -48,7 +48,7 @@ export async function release(
       if (!record) return { result: 'gone' };
       if (!mentions(record, id)) return { result: 'absent' };
       const isOrderly = pace.refusals < MOST_REFUSALS;
-      return { write: () => giveUp(target, attempt, record, isOrderly), done: () => 'gone' };
+      return { write: () => writeRelease(target, attempt, record, isOrderly), done: () => 'gone' };
     });
   try {
     let end = await leave({ signal: stop ?? session.signal });
@@ -123,7 +123,7 @@ class ReleasePace implements Pace {
   }
 }
 
-async function giveUp(
+async function writeRelease(
   target: LockTarget,
   attempt: Attempt,
   record: LockRecord,

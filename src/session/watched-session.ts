@@ -159,7 +159,7 @@ export class WatchedSession {
       if (signal?.aborted || !(await this.#read(signal))) return;
       if (this.#sighting.seen !== before) return;
     }
-    await this.#bury();
+    await this.#declareDead();
   }
 
   /** Whether the session was renewed within its ttl, by the API server's clock. This is a hint and no proof. */
@@ -242,7 +242,7 @@ export class WatchedSession {
         return;
       }
       // Only a read can prove it missing, as no compare-and-swap follows.
-      if (read || this.#sighting.seen !== 'missing') await this.#bury();
+      if (read || this.#sighting.seen !== 'missing') await this.#declareDead();
       this.#retry = Math.min(MOST_RETRY_MS, Math.max(FIRST_RETRY_MS, this.#retry * 2));
     } finally {
       this.#checking = false;
@@ -261,7 +261,7 @@ export class WatchedSession {
     return { lease: found?.body, serverTime: found?.serverTime };
   }
 
-  async #bury(): Promise<void> {
+  async #declareDead(): Promise<void> {
     if (this.#sighting.seen === 'missing') this.#die();
     else await this.#revoke();
   }

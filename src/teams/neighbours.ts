@@ -38,10 +38,10 @@ export class Neighbours {
   #isRestored = false;
   #version = 0n;
   /** The entries whose owners were asked about them, and when each session was asked last. */
-  readonly #asked = new Set<string>();
-  readonly #askedAt = new Map<string, number>();
+  readonly #challenged = new Set<string>();
+  readonly #challengedAt = new Map<string, number>();
   #cancelLook: (() => void) | undefined;
-  #burying = false;
+  #removing = false;
 
   /** @param me - the attempt id of our own membership */
   constructor(target: LockTarget, me: string) {
@@ -53,7 +53,11 @@ export class Neighbours {
       this.#version = view.version;
       this.#lookSoon();
     });
-    this.#followed = new FollowedSessions(context.deaths, name.original, () => void this.#bury());
+    this.#followed = new FollowedSessions(
+      context.deaths,
+      name.original,
+      () => void this.#removeDead(),
+    );
     const { holders } = recordIn(view.state()?.lease) ?? { holders: [] };
     if (holders.length <= FOLLOWED_IN_ALARM) this.#alarm(holders);
     // It may find that our own session is lost, which stops this.
@@ -88,29 +92,29 @@ export class Neighbours {
     );
     const next = others.slice(0, most);
     this.#followed.follow(next);
-    const unasked = this.#isRestored ? next.filter((entry) => !this.#ask(entry)) : [];
-    if (isAlarm || unasked.length > 0) this.#lookSoon();
+    const postponed = this.#isRestored ? next.filter((entry) => !this.#challenge(entry)) : [];
+    if (isAlarm || postponed.length > 0) this.#lookSoon();
     sessions.disownStrays(record.holders);
-    void this.#bury();
+    void this.#removeDead();
   }
 
-  /** Returns false if it has to ask later: there is room for one question in a session, until its next renewal. */
-  #ask(entry: Entry): boolean {
-    if (this.#asked.has(entry.id)) return true;
+  /** Returns false if it has to do that later: there is room for one question in a session, until its next renewal. */
+  #challenge(entry: Entry): boolean {
+    if (this.#challenged.has(entry.id)) return true;
     const { deaths, parts } = this.#target.context;
     const now = parts.clock.now();
-    const last = this.#askedAt.get(entry.session) ?? -Infinity;
+    const last = this.#challengedAt.get(entry.session) ?? -Infinity;
     if (now < last + (entry.ttl * 1_000) / 2) return false;
-    this.#asked.add(entry.id);
-    this.#askedAt.set(entry.session, now);
+    this.#challenged.add(entry.id);
+    this.#challengedAt.set(entry.session, now);
     void deaths.challenge(entry);
     return true;
   }
 
   /** Removes the dead members, until there are none. */
-  async #bury(): Promise<void> {
-    if (this.#burying) return;
-    this.#burying = true;
+  async #removeDead(): Promise<void> {
+    if (this.#removing) return;
+    this.#removing = true;
     const { context, view, name } = this.#target;
     const { clock } = context.parts;
     const how = {
@@ -131,7 +135,7 @@ export class Neighbours {
       // If it is refused, others may do it, or it is tried again after the next change.
       if (!isLeaseholdError(error)) throw error;
     } finally {
-      this.#burying = false;
+      this.#removing = false;
     }
   }
 

@@ -13,12 +13,12 @@ function given(authorization: string, expiresAt?: number): Given {
 async function questions(first: Given, interactive = false) {
   const answers: ((answer: Given) => void)[] = [];
   let isFirst = true;
-  const ask = (): Promise<Given> => {
+  const obtain = (): Promise<Given> => {
     if (!isFirst) return new Promise((resolve) => answers.push(resolve));
     isFirst = false;
     return Promise.resolve(first);
   };
-  const credentials = givenCredentials({ ask, interactive }, clock);
+  const credentials = givenCredentials({ obtain, interactive }, clock);
   await credentials.authorization(false);
   return { credentials, answers };
 }
@@ -60,11 +60,11 @@ describe('credentials that a program gives', () => {
   it('are asked for at most once a second while they are refused, or cannot be had', async () => {
     let asked = 0;
     let isBroken = false;
-    const ask = (): Promise<Given> => {
+    const obtain = (): Promise<Given> => {
       asked += 1;
       return isBroken ? Promise.reject(new Error('no network')) : Promise.resolve(given('same'));
     };
-    const credentials = givenCredentials({ ask, interactive: false }, clock);
+    const credentials = givenCredentials({ obtain, interactive: false }, clock);
     await credentials.authorization(false);
     const refusedFor = async (milliseconds: number): Promise<unknown> => {
       let last: unknown;

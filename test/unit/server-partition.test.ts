@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { formatClients, parseClients, type Clients } from '../../src/lock-server/server/awaited.ts';
-import { hashOf, type Ask, type Claim } from '../../src/lock-server/server/messages.ts';
+import { hashOf, type LockRequest, type Claim } from '../../src/lock-server/server/messages.ts';
 import { Partition } from '../../src/lock-server/server/partition.ts';
 
-function ask(id: number, lock: string): Ask {
+function ask(id: number, lock: string): LockRequest {
   return [id, lock, 'exclusive', 1, 1, null];
 }
 

@@ -152,7 +152,7 @@ it('a text that is too long is refused before it is sent, and the client keeps i
   await expect(server.lock('a').requestRelease({ reason })).rejects.toMatchObject(REFUSED);
   const permits = server.semaphore('b', { permits: 1 });
   await expect(permits.requestRelease({ reason })).rejects.toMatchObject(REFUSED);
-  await expect(server.ask({ what: 'lock', name: reason }, reason)).rejects.toMatchObject(REFUSED);
+  await expect(server.query({ what: 'lock', name: reason }, reason)).rejects.toMatchObject(REFUSED);
   await cluster.advance('1m');
   expect(held.valid).toBe(true);
   // More than a Lease takes.
@@ -167,7 +167,7 @@ async function locksOf(server: LockServer): Promise<ToldLock[]> {
     let page: ToldList | undefined;
     while (!page?.isComplete) {
       const after = page?.locks.at(-1)?.lock ?? '';
-      page = (await server.ask({ what: 'list', partition, after }, partition)) as ToldList;
+      page = await server.query({ what: 'list', partition, after }, partition);
       locks.push(...page.locks);
     }
   }
@@ -210,25 +210,25 @@ describe('people who ask a lock server', () => {
     const asker = cluster.process('asker').leasehold.server('orders');
     const name = 'order-17';
     const about = async (): Promise<ToldLock> => {
-      const answer = await cluster.settled(asker.ask({ what: 'lock', name }, name));
+      const answer = await cluster.settled(asker.query({ what: 'lock', name }, name));
       return (answer as { lock: ToldLock }).lock;
     };
     const [holder] = (await about()).holders;
     const { session, id } = holder ?? {};
     const one = { name, session, id };
     const reason = 'a deployment waits';
-    const asked = await cluster.settled(asker.ask({ what: 'ask', ...one, reason }, name));
+    const asked = await cluster.settled(asker.query({ what: 'ask', ...one, reason }, name));
     expect(asked).toEqual({ asked: 1 });
     expect(held.releaseRequested.aborted).toBe(true);
     expect(await about()).toMatchObject({ holders: [{ asked: reason }], waiting: 1 });
-    const taken = await cluster.settled(asker.ask({ what: 'take', ...one, reason }, name));
+    const taken = await cluster.settled(asker.query({ what: 'take', ...one, reason }, name));
     expect(taken).toMatchObject({ taken: true, lock: { holders: [{ asked: null }], waiting: 0 } });
     expect((await cluster.settled(next)).valid).toBe(true);
     expect(held.valid).toBe(false);
-    expect(await cluster.settled(asker.ask({ what: 'take', ...one }, name))).toMatchObject({
+    expect(await cluster.settled(asker.query({ what: 'take', ...one }, name))).toMatchObject({
       taken: false,
     });
-    const state = await cluster.settled(asker.ask({ what: 'state', partition: 3 }, 3));
+    const state = await cluster.settled(asker.query({ what: 'state', partition: 3 }, 3));
     expect((state as ToldState).limits.ofLock).toBeGreaterThan(0);
   });
 });

@@ -359,7 +359,9 @@ describe('a client of lock servers', () => {
 async function take({ time }: World, by: ReturnType<typeof client>): Promise<void> {
   const name = LOCK;
   const locks = by.server(SERVICE);
-  const told = (await time.settled(locks.ask({ what: 'lock', name }, name))) as { lock: ToldLock };
+  const told = (await time.settled(locks.query({ what: 'lock', name }, name))) as {
+    lock: ToldLock;
+  };
   const { session, id } = told.lock.holders[0] ?? {};
-  await time.settled(locks.ask({ what: 'take', name, session, id }, name));
+  await time.settled(locks.query({ what: 'take', name, session, id }, name));
 }

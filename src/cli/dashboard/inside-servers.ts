@@ -7,7 +7,7 @@ import { factsOfServed } from '../../inspect/served.ts';
 import { Snapshot } from '../../inspect/snapshot.ts';
 import type { LockView } from '../../inspect/views.ts';
 import { leaseApi } from '../../lease/lease-api.ts';
-import type { ToldList, ToldLock } from '../../lock-server/server/questions.ts';
+import type { ToldLock } from '../../lock-server/server/questions.ts';
 import { recoveredBy } from '../../lock-server/server/partition-term.ts';
 import { serviceNames } from '../../lock-server/server/service-names.ts';
 import { openForServers } from '../connection-options.ts';
@@ -115,8 +115,7 @@ export class LockServers {
     const told = await this.#once(question, FRESH_MS, async () => {
       const server = (await this.#client(namespace)).server(name);
       await server.reach(lock);
-      const answer = await server.ask({ what: 'lock', name: lock }, lock);
-      return (answer as { readonly lock: ToldLock | null }).lock;
+      return (await server.query({ what: 'lock', name: lock }, lock)).lock;
     });
     return told ? this.#views(namespace, name, [told])[0] : undefined;
   }
@@ -126,8 +125,8 @@ export class LockServers {
     const { partitions } = await server.reach();
     const lists = await Promise.all(
       partitions.map(async (partition) => {
-        const told = await server.ask({ what: 'list', partition, after: '' }, partition);
-        return { partition, ...(told as ToldList) };
+        const told = await server.query({ what: 'list', partition, after: '' }, partition);
+        return { partition, ...told };
       }),
     );
     const first = lists
@@ -165,10 +164,10 @@ export class LockServers {
   }
 
   /** Answers the same question with the same answer for a moment. */
-  #once<Answer>(question: string, fresh: number, ask: () => Promise<Answer>): Promise<Answer> {
+  #once<Answer>(question: string, fresh: number, query: () => Promise<Answer>): Promise<Answer> {
     const known = this.#answers.get(question);
     if (known) return known as Promise<Answer>;
-    const answer = ask();
+    const answer = query();
     this.#answers.set(question, answer);
     const forget = (): void => {
       this.#cluster.clock.schedule(fresh, () => this.#answers.delete(question));

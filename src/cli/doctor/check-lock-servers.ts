@@ -111,10 +111,9 @@ async function byAnswers(
       remedy: `nothing if only people outside of the cluster cannot. If applications report it, too, read the log of that server${log}; then see docs/lock-server.md#networks-and-service-meshes`,
     };
   }
-  const states = await Promise.all(
-    partitions.map((partition) => server.ask({ what: 'state', partition }, partition)),
+  const told = await Promise.all(
+    partitions.map((partition) => server.query({ what: 'state', partition }, partition)),
   );
-  const told = states as ToldState[];
   const recovery = recoveryOf(name, told, at);
   if (recovery) return { ...about, ...recovery };
   const silent = PARTITIONS - partitions.length - partsWithoutServer.length;

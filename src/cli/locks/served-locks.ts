@@ -106,10 +106,8 @@ function servedLocks(
   const { transport, clock, namespace } = cluster;
   const printableName = printable(server.name);
   const place = `server ${printableName}`;
-  const lockNamed = async (name: string): Promise<ToldLock | undefined> => {
-    const answer = await server.ask({ what: 'lock', name }, name);
-    return (answer as { readonly lock: ToldLock | null }).lock ?? undefined;
-  };
+  const lockNamed = async (name: string): Promise<ToldLock | undefined> =>
+    (await server.query({ what: 'lock', name }, name)).lock ?? undefined;
   /** With these begin Events about one lock, as they are all about the Lease of the server. */
   const about = (name: string): string => `lock ${JSON.stringify(name)}: `;
   const { service } = serviceNames(server.name);
@@ -210,8 +208,7 @@ function servedLocks(
           const asked: string[] = [];
           for (const holder of holders) {
             const question = { what: 'ask', name, ...keyOf(holder), reason } as const;
-            const answer = await server.ask(question, name);
-            if ((answer as { readonly asked: number }).asked > 0) asked.push(holder.id);
+            if ((await server.query(question, name)).asked > 0) asked.push(holder.id);
           }
           return asked;
         },
@@ -245,8 +242,10 @@ async function take(
 ): ReturnType<Loser['take']> {
   const { id, session } = holder;
   const reason = 'somebody took it by leasehold release --force';
-  const answer = await server.ask({ what: 'take', name, ...keyOf(holder), reason }, name);
-  const { taken, lock } = answer as { readonly taken: boolean; readonly lock: ToldLock | null };
+  const { taken, lock } = await server.query(
+    { what: 'take', name, ...keyOf(holder), reason },
+    name,
+  );
   if (!taken) {
     return { result: 'gone', why: `attempt ${id} does not hold lock ${name} any more` };
   }
@@ -267,7 +266,7 @@ async function take(
 async function locksIn(server: Server, partition: number, most: number): Promise<ToldList> {
   const locks = new Map<string, ToldLock>();
   for (let after = ''; ;) {
-    const list = (await server.ask({ what: 'list', partition, after }, partition)) as ToldList;
+    const list = await server.query({ what: 'list', partition, after }, partition);
     for (const lock of list.locks) locks.set(lock.lock, lock);
     if (list.isComplete || locks.size >= most) return { ...list, locks: [...locks.values()] };
     after = list.locks.at(-1)?.lock ?? '';

@@ -28,7 +28,7 @@ export function authProvider(
   let config = load();
   return {
     interactive: false,
-    async ask(refused): Promise<Given> {
+    async obtain(refused): Promise<Given> {
       const options: AgentOptions & { headers?: Record<string, string> } = {};
       // The provider also caches refused credentials, forever if they have no expiry.
       if (refused) config = load();

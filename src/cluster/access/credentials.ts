@@ -31,7 +31,7 @@ export interface Given {
 
 export interface CredentialSource {
   /** @param refused - whether the API server has refused the last ones */
-  ask(refused: boolean): Promise<Given>;
+  obtain(refused: boolean): Promise<Given>;
   /** Whether it may ask a person. Then no other call runs beside it. */
   readonly interactive: boolean;
 }
@@ -60,7 +60,7 @@ export function givenCredentials(
       running -= 1;
       if (asking === answer) standsUntil = clock.now() + pause;
     };
-    const answer = source.ask(refused).then(
+    const answer = source.obtain(refused).then(
       (given) => {
         end(refused ? PAUSE_MS : 0);
         return given;

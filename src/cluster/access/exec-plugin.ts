@@ -49,7 +49,7 @@ export function execPlugin(
   let hasRun = false;
   return {
     interactive,
-    async ask() {
+    async obtain() {
       const plugin = spawn(command, texts(exec.args), {
         env,
         stdio: [interactive ? 'inherit' : 'ignore', 'pipe', 'inherit'],

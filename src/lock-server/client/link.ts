@@ -44,7 +44,7 @@ export class Link {
   #cancelDial: () => void = () => undefined;
   #retry = FIRST_RETRY_MS;
   #questions = 0;
-  readonly #asked = new Map<number, (answer: unknown) => void>();
+  readonly #unanswered = new Map<number, (answer: unknown) => void>();
   #isOver = false;
   #onClosed: () => void = () => undefined;
 
@@ -82,12 +82,12 @@ export class Link {
   }
 
   /** @returns undefined if the connection ends before there is an answer */
-  ask(question: Question): Promise<unknown> {
+  query(question: Question): Promise<unknown> {
     if (!this.isReady) return Promise.resolve(undefined);
     this.#questions += 1;
     const number = this.#questions;
     this.send(['question', number, question]);
-    return new Promise((resolve) => this.#asked.set(number, resolve));
+    return new Promise((resolve) => this.#unanswered.set(number, resolve));
   }
 
   /**
@@ -143,8 +143,8 @@ export class Link {
     this.#cancelBeat();
     this.#out = '';
     this.#beats.clear();
-    for (const answer of this.#asked.values()) answer(undefined);
-    this.#asked.clear();
+    for (const answer of this.#unanswered.values()) answer(undefined);
+    this.#unanswered.clear();
     this.#onClosed();
     this.#service.broken(this);
     this.ttl = 0;
@@ -201,8 +201,8 @@ export class Link {
         break;
       }
       case 'answer':
-        this.#asked.get(message[1])?.(message[2]);
-        this.#asked.delete(message[1]);
+        this.#unanswered.get(message[1])?.(message[2]);
+        this.#unanswered.delete(message[1]);
         break;
       default:
         this.#service.told(this, message);

@@ -11,6 +11,7 @@ import { ReadWriteLock } from '../../lock/read-write-lock.ts';
 import { Semaphore, type SemaphoreOptions } from '../../lock/semaphore.ts';
 import type { Caller, Granter, Leave, LockBackend } from '../../lock/until-held.ts';
 import type { Question } from '../server/messages.ts';
+import type { Told } from '../server/questions.ts';
 import type { Reach, Service } from './service.ts';
 import type { Wish } from './want.ts';
 
@@ -73,8 +74,8 @@ export class LockServer {
   }
 
   /** @internal For people: see `server/questions.ts`. */
-  ask(question: Question, where: string | number): Promise<unknown> {
-    return this.#service.ask(question, where);
+  query<Q extends Question>(question: Q, where: string | number): Promise<Told[Q['what']]> {
+    return this.#service.query(question, where);
   }
 
   #lock(name: string, mode: Mode): Lock {
@@ -126,15 +127,14 @@ class ServedLock implements LockBackend, Granter {
 
   async requestRelease(reason = ''): Promise<number> {
     const { lock } = this.#wish;
-    const answer = await this.#service.ask({ what: 'ask', name: lock, reason }, lock);
-    return (answer as { asked: number }).asked;
+    return (await this.#service.query({ what: 'ask', name: lock, reason }, lock)).asked;
   }
 
   status(options: StatusOptions): Promise<Status> {
     const { lock: name } = this.#wish;
     const { name: server, context } = this.#service;
-    const ask = (): Promise<unknown> => this.#service.ask({ what: 'lock', name }, name);
-    return context.status.ofServed({ name, server }, ask, options);
+    const query = (): Promise<unknown> => this.#service.query({ what: 'lock', name }, name);
+    return context.status.ofServed({ name, server }, query, options);
   }
 }
 

@@ -80,7 +80,7 @@ export class Seat {
   /** Asks for a lock until the returned function is called. */
   wait(wish: Wish, caller: Caller, settle: Settle, reject: (error: unknown) => void): Leave {
     const want = this.#want(wish, caller, { settle, reject }, false);
-    if (this.link) this.#ask(want);
+    if (this.link) this.#request(want);
     return () => {
       if (want.state !== 'waits' && want.state !== 'granted') return undefined;
       return this.#leave(want);
@@ -103,7 +103,7 @@ export class Seat {
         reject(isError(error) ? error : new Error(String(error)));
       };
       const want = this.#want(wish, caller, { settle, reject: refuse }, true);
-      if (this.link) this.#ask(want);
+      if (this.link) this.#request(want);
     });
   }
 
@@ -292,7 +292,7 @@ export class Seat {
     return want;
   }
 
-  #ask(want: Want): void {
+  #request(want: Want): void {
     const { number, name, mode, caller, of, isTry } = want;
     const { weight = 1, data = null } = caller;
     want.isSent = true;
@@ -339,7 +339,7 @@ export class Seat {
     send(true);
     // What an earlier server has made of the others is unknown: the hello has left them out.
     const told = new Set(queued);
-    for (const want of waiting) if (!told.has(want)) this.#ask(want);
+    for (const want of waiting) if (!told.has(want)) this.#request(want);
   }
 
   #queued(want: Want, epoch: number, counter: number, before: number): void {
@@ -416,7 +416,7 @@ export class Seat {
     want.state = 'waits';
     want.epoch = 0;
     want.counter = 0;
-    this.#ask(want);
+    this.#request(want);
   }
 
   #lose(want: Want, reason: string): void {

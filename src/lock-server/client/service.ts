@@ -19,6 +19,7 @@ import {
   type FromPartition,
   type Question,
 } from '../server/messages.ts';
+import type { Told } from '../server/questions.ts';
 import { membersOf } from '../server/service-names.ts';
 import type { Endpoint, Network } from '../server/network.ts';
 import { Link } from './link.ts';
@@ -207,7 +208,7 @@ export class Service {
    * @throws LeaseholdError `SERVER_UNREACHABLE`; `INVALID_ARGUMENT` if it is too long; `SERVER_LIMIT` if the server has
    * ended the connection for it
    */
-  async ask(question: Question, where: string | number): Promise<unknown> {
+  async query<Q extends Question>(question: Q, where: string | number): Promise<Told[Q['what']]> {
     this.use();
     const { length } = JSON.stringify(question);
     if (length > MOST_QUESTION) {
@@ -221,8 +222,8 @@ export class Service {
     for (;;) {
       // Neither if the connection ends, nor if the server has given the partition up.
       const link = this.#seats[number]?.link;
-      const answer = await link?.ask(question);
-      if (answer !== undefined && answer !== null) return answer;
+      const answer = await link?.query(question);
+      if (answer !== undefined && answer !== null) return answer as Told[Q['what']];
       if (answer === undefined && link?.refusal !== undefined) {
         // It would refuse the same question again, and end the connection each time.
         throw new LeaseholdError('SERVER_LIMIT', `lock server ${this.name}: ${link.refusal}`);

@@ -17,7 +17,7 @@ export const HELLO_PART = 16_000;
 export const MOST_OF_CLIENT = 5_000;
 
 /** What a client wants of a lock. */
-export type Ask = readonly [
+export type LockRequest = readonly [
   id: number,
   lock: string,
   mode: Mode,
@@ -30,7 +30,7 @@ export type Ask = readonly [
  * What a client tells a new owner: what it wants, and the token of its hold or the ticket of its wait. Both zero if it has
  * none yet.
  */
-export type Claim = readonly [...ask: Ask, epoch: number, counter: number];
+export type Claim = readonly [...request: LockRequest, epoch: number, counter: number];
 
 /** What people ask a server by `leasehold`; see `questions.ts`. */
 export interface Question {
@@ -55,7 +55,7 @@ export type FromClient =
       waits: readonly Claim[],
       isLast: boolean,
     ]
-  | readonly ['get' | 'try', partition: number, ...ask: Ask]
+  | readonly ['get' | 'try', partition: number, ...request: LockRequest]
   | readonly ['share' | 'free', partition: number, id: number]
   | readonly ['beat', beat: number]
   | readonly ['question', number: number, question: Question]
@@ -123,8 +123,8 @@ const isId = isText(253);
 const isJson = isText(2_048);
 const isData: Check = (word, before) => word === null || isJson(word, before);
 
-const ASK = [isNumber, isText(1_024), isMode, isWeight, isPermits, isData];
-const CLAIM = [...ASK, isNumber, isNumber];
+const REQUEST = [isNumber, isText(1_024), isMode, isWeight, isPermits, isData];
+const CLAIM = [...REQUEST, isNumber, isNumber];
 const isClaims: Check = (word) =>
   Array.isArray(word) && word.every((claim) => Array.isArray(claim) && fit(claim, CLAIM));
 
@@ -132,8 +132,8 @@ const isClaims: Check = (word) =>
 const MESSAGES = new Map<unknown, readonly Check[]>([
   ['hi', [isNumber, isId, isId, isId, isNumber]],
   ['hello', [isPartition, isNumber, isClaims, isClaims, (word) => typeof word === 'boolean']],
-  ['get', [isPartition, ...ASK]],
-  ['try', [isPartition, ...ASK]],
+  ['get', [isPartition, ...REQUEST]],
+  ['try', [isPartition, ...REQUEST]],
   ['share', [isPartition, isNumber]],
   ['free', [isPartition, isNumber]],
   ['beat', [isNumber]],

@@ -7,7 +7,7 @@ import {
   type Entry,
   type KeptLock,
 } from './kept-lock.ts';
-import { hashOf, type Ask, type Claim, type FromPartition } from './messages.ts';
+import { hashOf, type LockRequest, type Claim, type FromPartition } from './messages.ts';
 
 /** What one partition keeps at most; beyond that it refuses. */
 export interface Limits {
@@ -162,8 +162,8 @@ export class Partition {
     this.#heardOf(client);
   }
 
-  get(client: string, ask: Ask, isTry: boolean): void {
-    const [id, name, mode, weight, of] = ask;
+  get(client: string, request: LockRequest, isTry: boolean): void {
+    const [id, name, mode, weight, of] = request;
     const mine = this.#of(client);
     if (mine.has(id)) return;
     const lock = this.#lockOf(name);
@@ -193,9 +193,9 @@ export class Partition {
     const isKept = this.#isKept(name);
     if (isKept || lock.queue.length > 0 || !mayHold(lock, mode, weight, of)) {
       if (isTry && !isKept) this.#options.tell(client, ['taken', this.number, id]);
-      else this.#tellPlace(this.#enqueue(client, [...ask, 0, 0], isTry));
+      else this.#tellPlace(this.#enqueue(client, [...request, 0, 0], isTry));
     } else {
-      this.#grant(this.#add(client, ask, isTry));
+      this.#grant(this.#add(client, request, isTry));
     }
   }
 
@@ -306,7 +306,11 @@ export class Partition {
     }
   }
 
-  #add(client: string, [id, name, mode, weight, of, data]: Ask | Claim, isTry: boolean): Entry {
+  #add(
+    client: string,
+    [id, name, mode, weight, of, data]: LockRequest | Claim,
+    isTry: boolean,
+  ): Entry {
     const since = this.#options.wall();
     const lock = this.#lockOf(name);
     // Without spreads, which take longer than all else here.

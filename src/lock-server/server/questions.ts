@@ -49,6 +49,16 @@ export interface ToldState {
   readonly limits: Limits & { readonly connections: number };
 }
 
+/** The answer to each question. */
+export interface Told {
+  readonly list: ToldList;
+  /** Null if nobody holds it or waits. */
+  readonly lock: { readonly lock: ToldLock | null };
+  readonly ask: { readonly asked: number };
+  readonly take: { readonly taken: boolean; readonly lock: ToldLock | null };
+  readonly state: ToldState;
+}
+
 /** One answer has so many locks at most, and so many holders and waiters of each. */
 const MOST_LOCKS = 500;
 const MOST_ENTRIES = 100;
@@ -60,15 +70,15 @@ const ENTRY_CHARACTERS = 150;
 /**
  * What a server tells people about its locks, one partition at a time.
  *
- * - `list`: locks of `partition` by name, after the name `after`: {@link ToldList}
- * - `lock`: one lock, by `name`: `{ lock }`, null if nobody holds it or waits
- * - `ask`: asks the holders of `name` to release it, with a `reason`, or the one with this `session` and `id`: `{ asked }`
- * - `take`: takes the lock `name` from the holder with this `session` and `id`: `{ taken, lock }`
- * - `state`: of `partition`: {@link ToldState}
+ * - `list`: locks of `partition` by name, after the name `after`
+ * - `lock`: one lock, by `name`
+ * - `ask`: asks the holders of `name` to release it, with a `reason`, or the one with this `session` and `id`
+ * - `take`: takes the lock `name` from the holder with this `session` and `id`
+ * - `state`: of `partition`
  *
  * @returns null if this server does not own the partition
  */
-export function answer(question: Question, host: Host): unknown {
+export function answer(question: Question, host: Host): Told[Question['what']] | null {
   const { name, after, reason, session, id } = question;
   const text = (value: unknown): string => (typeof value === 'string' ? value : '');
   const number = question.partition ?? partitionOf(text(name));

@@ -74,10 +74,10 @@ export class Host implements Clock {
   }
 
   /** Reads something from the process, even if that is stopped. */
-  peek<T>(ask: () => T): T {
+  peek<T>(look: () => T): T {
     this.#watched = true;
     try {
-      return ask();
+      return look();
     } finally {
       this.#watched = false;
     }

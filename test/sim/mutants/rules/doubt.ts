@@ -15,10 +15,10 @@ export const doubt: Rules = {
     without:
       'A release never arrives, and the client takes it for done. The entry stays, and its session lives.',
     file: 'src/lock/release.ts',
-    find: 'write: () => giveUp(target, attempt, record, isOrderly)',
+    find: 'write: () => writeRelease(target, attempt, record, isOrderly)',
     replace: `
       write: async () => {
-        const outcome = await giveUp(target, attempt, record, isOrderly);
+        const outcome = await writeRelease(target, attempt, record, isOrderly);
         return outcome.kind === 'unknown' ? { kind: 'done' } : outcome;
       }
     `,
