@@ -1,20 +1,13 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { candidateFields, candidateOf } from '../../src/formats/candidates.ts';
-import { formatEntry, parseEntry, type Entry } from '../../src/formats/entry.ts';
 import { WAITS_ANNOTATION } from '../../src/formats/lease.ts';
 import { formatMetadata, metadataOf } from '../../src/formats/metadata.ts';
 import { formatResizing, isLimit, isPermits, parseResizing } from '../../src/formats/permits.ts';
 import { formatWaits, waitsOf, type Wait } from '../../src/formats/waits.ts';
+import { entryWith } from '../unit/leases.ts';
 import { forAll } from './budget.ts';
 import { mangle, mangling } from './mangling.ts';
-
-/** An entry that says this besides; undefined where nothing can be read of it. */
-function entryWith(more: string): Entry | undefined {
-  const since = '2026-11-21T09:30:05.000000Z';
-  const fields = { session: 's', sessionUid: 'u', ttl: 15, mode: 'shared', since } as const;
-  return parseEntry('1f9a3c21-17', formatEntry({ ...fields, more }));
-}
 
 const text = fc.string({ unit: fc.nat({ max: 0xffff }).map((unit) => String.fromCharCode(unit)) });
 const mangled = (whole: string, how: Parameters<typeof mangle>[1]): string =>

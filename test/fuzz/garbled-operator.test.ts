@@ -50,8 +50,7 @@ describe('who acts for others, and reads what is garbled,', () => {
       await first.leasehold.lock('lock').acquire();
       const waiting = second.leasehold.lock('lock').acquire();
       await time.advance(3_000);
-      world.crash(first);
-      await world.reportEnd(first);
+      await world.die(first);
       await time.advance(PHASE_MS);
       expect(requests.sent / (PHASE_MS / 1_000)).toBeLessThan(MOST_REQUESTS_A_SECOND);
       await time.settled(waiting);
@@ -60,8 +59,7 @@ describe('who acts for others, and reads what is garbled,', () => {
 
       const next3 = third.leasehold.lock('lock').acquire();
       await time.advance(1_000);
-      world.crash(second);
-      await world.reportEnd(second);
+      await world.die(second);
       const crashedAt = time.now;
       await time.settled(next3);
       // The ttl is 15 s.

@@ -5,7 +5,7 @@ import { LineSplitter } from '../../src/cluster/line-splitter.ts';
 import type { Outcome } from '../../src/cluster/outcome.ts';
 import type { KubeRequest, Requests } from '../../src/cluster/transport.ts';
 import type { WatchStream } from '../../src/cluster/watch-stream.ts';
-import { mangle, mangling, type Mangling } from './mangling.ts';
+import { mangle, mangling, parsed, type Mangling } from './mangling.ts';
 
 /** What becomes of an answer, or a line of a watch; undefined leaves it as it is. */
 export type Fate = { readonly mangling: Mangling; readonly status: number } | undefined;
@@ -49,14 +49,9 @@ export class GarbledRequests implements Requests {
     return readAnswer<T>(kept ? status : choice.status, {}, garbled);
   }
 
-  async openWatch(
-    path: string,
-    query: Readonly<Record<string, string>>,
-    deadline: number,
-    signal: AbortSignal,
-  ): Promise<Outcome<WatchStream>> {
+  async openWatch(...given: Parameters<Requests['openWatch']>): Promise<Outcome<WatchStream>> {
     this.sent += 1;
-    const outcome = await this.#requests.openWatch(path, query, deadline, signal);
+    const outcome = await this.#requests.openWatch(...given);
     if (outcome.kind !== 'done') return outcome;
     return { ...outcome, body: this.#garbled(outcome.body) };
   }
@@ -129,13 +124,5 @@ function isLease(value: unknown): boolean {
     return true;
   } catch {
     return false;
-  }
-}
-
-function parsed(bytes: Buffer): unknown {
-  try {
-    return JSON.parse(bytes.toString('utf8'));
-  } catch {
-    return undefined;
   }
 }

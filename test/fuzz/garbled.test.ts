@@ -1,13 +1,13 @@
-import { randomBytes } from 'node:crypto';
 import { seeded } from '../sim/world/random.ts';
 import { describe, expect, it } from 'vitest';
 import { Leasehold } from '../../src/api/leasehold.ts';
 import { pause } from '../../src/base/clock.ts';
 import { isLeaseholdError, type LeaseholdErrorCode } from '../../src/base/errors.ts';
-import { ApiHandler } from '../../src/testing/api-server/handler.ts';
+import type { ApiHandler } from '../../src/testing/api-server/handler.ts';
 import { DirectRequests } from '../../src/testing/virtual/direct-requests.ts';
 import { Host } from '../../src/testing/virtual/host.ts';
-import { VirtualTime } from '../../src/testing/virtual/time.ts';
+import type { VirtualTime } from '../../src/testing/virtual/time.ts';
+import { Served } from '../unit/api-server-served.ts';
 import { forAll, expectNoCrash } from './budget.ts';
 import { GarbledRequests, fates, type Fate } from './garbled-requests.ts';
 
@@ -96,10 +96,7 @@ describe('answers that are garbled on the way', () => {
 
   it('cost no exclusion, no loop and no crash, and nothing once they are over', () =>
     forAll(25, [fates], async (choices) => {
-      const time = new VirtualTime();
-      const clock = new Host(time);
-      const tokenKey = randomBytes(16).toString('hex');
-      const handler = new ApiHandler({ clock, random: seeded(1), tokenKey });
+      const { time, handler } = new Served();
       const sound = new Fuzzed({ time, handler }, 'sound', []);
       const fuzzed = new Fuzzed({ time, handler }, 'fuzzed', choices);
       let overlaps = 0;

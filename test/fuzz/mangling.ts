@@ -92,7 +92,7 @@ function mangleJson(
   at: number,
   how: { readonly by: unknown } | 'remove' | 'rename' | 'wrap',
 ): Buffer {
-  const root = { value: parse(bytes) };
+  const root = { value: parsed(bytes) };
   const spots = [...spotsIn(root)];
   const spot = spots[Math.min(spots.length - 1, Math.floor(at * spots.length))];
   if (!spot) return bytes;
@@ -116,7 +116,8 @@ function* spotsIn(parent: Record<string, unknown>): Generator<Spot> {
   }
 }
 
-function parse(bytes: Buffer): unknown {
+/** Undefined of what is no JSON. */
+export function parsed(bytes: Buffer): unknown {
   try {
     return JSON.parse(bytes.toString('utf8'));
   } catch {

@@ -1,9 +1,9 @@
 import { ApiHandler, type ApiHandlerOptions } from '../../src/testing/index.ts';
+import { Host } from '../../src/testing/virtual/host.ts';
 import { VirtualTime } from '../../src/testing/virtual/time.ts';
 import { seeded } from '../sim/world/random.ts';
 
 export const LEASES = '/apis/coordination.k8s.io/v1/namespaces/default/leases';
-const START = Date.UTC(2026, 0, 1);
 
 interface ApiObject {
   readonly metadata: {
@@ -33,11 +33,7 @@ export class Served {
   token: string;
 
   constructor(options: Partial<ApiHandlerOptions> = {}) {
-    const clock = {
-      now: () => this.time.now,
-      wall: () => START + this.time.now,
-      schedule: (delay: number, task: () => void) => this.time.schedule(delay, task),
-    };
+    const clock = new Host(this.time);
     this.handler = new ApiHandler({ clock, random: seeded(1), tokenKey: 'key', ...options });
     this.token = this.handler.tokens.ofUser('somebody');
   }

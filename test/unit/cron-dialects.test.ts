@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { foreignCron, hasDoubtfulDays } from '../../src/formats/cron-dialects.ts';
 import { ticksOf } from '../../src/formats/ticks.ts';
 import { planOf } from '../../src/schedule/options.ts';
+import { failure } from './told.ts';
 
 const DAYS = ['SUN', 'MON', 'TUE', 'WED', 'THU', 'FRI', 'SAT'];
 
@@ -28,8 +29,7 @@ it.each([
   ['*-*-01 04:00:30', "cron: '30 0 4 1 * *'"],
 ])('%s is refused, with %s', (cron, options) => {
   const job = (): unknown => planOf('report', { cron, atMost: '1m' }, 0);
-  expect(job).toThrow(expect.objectContaining({ code: 'INVALID_ARGUMENT' }));
-  expect(job).toThrow(options);
+  expect(job).toThrow(failure('INVALID_ARGUMENT', options));
   const line = /^cron: '(.*?)'/.exec(options)?.[1];
   if (line !== undefined)
     expect(ticksOf({ every: undefined, cron: line, timeZone: 'UTC' }).next(0)).toBeGreaterThan(0);

@@ -1,10 +1,12 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { WaitGraph, type ContendedLock, type HeldUp } from '../../src/formats/deadlock.ts';
-import { formatEntry, parseEntry, type Entry } from '../../src/formats/entry.ts';
+import { parseEntry, type Entry } from '../../src/formats/entry.ts';
 import { WAITS_ANNOTATION } from '../../src/formats/lease.ts';
 import { mayHoldBeside, type Mode } from '../../src/formats/mode.ts';
 import { formatWaits, waitsOf, type Wait } from '../../src/formats/waits.ts';
+import { must } from '../virtual/world/helpers.ts';
+import { ago, entry as entryText } from './leases.ts';
 
 interface Ask {
   readonly mode: Mode;
@@ -13,20 +15,10 @@ interface Ask {
 }
 
 /** The entry of a task in a lock. */
-function entry(task: number, lock: string, { mode, weight, of }: Ask): Entry {
+function entry(task: number, lock: string, ask: Ask): Entry {
   const id = `${lock}-${String(task)}`;
-  const text = formatEntry({
-    session: `s${String(task)}`,
-    sessionUid: `uid-${String(task)}`,
-    ttl: 15,
-    mode,
-    weight,
-    of,
-    since: '2026-11-21T09:30:05.000000Z',
-  });
-  const parsed = parseEntry(id, text);
-  if (!parsed) throw new Error(text);
-  return parsed;
+  const words = { uid: `uid-${String(task)}`, since: ago(8), ...ask };
+  return must(parseEntry(id, entryText(`s${String(task)}`, words)));
 }
 
 const ALONE: Ask = { mode: 'exclusive' };

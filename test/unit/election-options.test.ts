@@ -2,6 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { electionSettings } from '../../src/election/options.ts';
 import type { ElectionOptions, Leasehold } from '../../src/index.ts';
 import { TestCluster } from '../../src/testing/index.ts';
+import { failure } from './told.ts';
 
 describe('the options of an election', () => {
   let cluster: TestCluster;
@@ -46,10 +47,7 @@ describe('the options of an election', () => {
       leasehold.election('web', chosen);
       const [name] = Object.keys(options);
       expect(() => leasehold.election('web', options)).toThrow(
-        expect.objectContaining({
-          code: 'INVALID_ARGUMENT',
-          message: expect.stringContaining(`with another ${String(name)}:`) as string,
-        }),
+        failure('INVALID_ARGUMENT', `with another ${String(name)}:`),
       );
     },
   );
@@ -87,8 +85,6 @@ describe('options of an election', () => {
     { healthTimeout: '1s' },
     { health: () => true, healthTimeout: 0 },
   ])('that cannot be are refused: %j', (options) => {
-    expect(() => policyOf(options)).toThrow(
-      expect.objectContaining({ code: 'INVALID_ARGUMENT' }) as Error,
-    );
+    expect(() => policyOf(options)).toThrow(failure('INVALID_ARGUMENT'));
   });
 });

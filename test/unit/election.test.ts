@@ -11,9 +11,9 @@ import {
 } from '../../src/formats/election-lease.ts';
 import { type Lease, LAST_TERM_ANNOTATION } from '../../src/formats/lease.ts';
 import { isCandidate, standsBackFor } from '../../src/election/campaign.ts';
+import { entryWith } from './leases.ts';
 import { notesOf } from './notes-of.ts';
 import { byPriority, candidateOf } from '../../src/formats/candidates.ts';
-import { formatEntry, parseEntry } from '../../src/formats/entry.ts';
 import { lastTerm } from '../../src/formats/last-term.ts';
 
 const T0 = '2026-01-01T00:00:00.000000Z';
@@ -118,19 +118,6 @@ describe('what a leader tells of itself', () => {
 });
 
 describe('the entry of a candidate', () => {
-  const entryOf = (more: string) => {
-    const text = formatEntry({
-      session: 's',
-      sessionUid: 'u',
-      ttl: 15,
-      mode: 'shared',
-      more,
-      principal: 'pod:u',
-      since: T0,
-    });
-    return parseEntry('ab-1', text);
-  };
-
   it('that tells none is of something else', () => {
     for (const more of [
       'x=1',
@@ -139,7 +126,7 @@ describe('the entry of a candidate', () => {
       'candidate=a priority=b',
       'candidate=a priority=',
     ]) {
-      const entry = entryOf(more);
+      const entry = entryWith(more);
       expect(entry && candidateOf(entry)).toBeUndefined();
     }
   });

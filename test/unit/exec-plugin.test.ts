@@ -9,6 +9,7 @@ import type { ClusterAccess } from '../../src/cluster/sockets.ts';
 import { createAuthority, createClientCertificate, type KeyPair } from '../cluster/certificates.ts';
 import { kubeconfigOf } from '../cluster/kubeconfig.ts';
 import { filesForTest, type TestFiles } from './local-server.ts';
+import { failure } from './told.ts';
 
 vi.mock('node:tty', { spy: true });
 
@@ -206,10 +207,9 @@ describe('an exec plugin that cannot be used is an error', () => {
       /exec plugin leasehold-none: there is no such program\n\napt install it$/,
     ],
   ])('%s', async (fields, message) => {
-    await expect(access(script('exit 1', fields))).rejects.toMatchObject({
-      code: 'CONFIGURATION',
-      message: expect.stringMatching(message) as string,
-    });
+    await expect(access(script('exit 1', fields))).rejects.toEqual(
+      failure('CONFIGURATION', message),
+    );
   });
 
   it.each(['leasehold-none', '/'])('%s, whose arguments are not told', async (command) => {

@@ -1,15 +1,11 @@
-import { afterEach, expect, it, vi } from 'vitest';
+import { expect, it } from 'vitest';
 import type { LeaseholdEvent } from '../../src/index.ts';
 import { ApiServer, connectToServer } from '../../src/testing/index.ts';
-
-afterEach(() => {
-  vi.restoreAllMocks();
-});
+import { processWarnings } from './told.ts';
 
 /** The process warnings until a job of this client has failed twice. */
 async function warningsOfFailures(hears: boolean): Promise<string[]> {
-  const warnings: string[] = [];
-  vi.spyOn(process, 'emitWarning').mockImplementation((text) => void warnings.push(String(text)));
+  const warnings = processWarnings();
   await using server = await ApiServer.start();
   const onEvent = hears ? (_: LeaseholdEvent): void => undefined : undefined;
   await using leasehold = await connectToServer(server, onEvent ? { onEvent } : {});

@@ -5,6 +5,7 @@ import type { Outcome } from '../../src/cluster/outcome.ts';
 import { Host } from '../../src/testing/virtual/host.ts';
 import { VirtualTime } from '../../src/testing/virtual/time.ts';
 import { ApiServer } from '../../src/testing/index.ts';
+import { refused } from '../sim/world/answers.ts';
 import { filesForTest } from './local-server.ts';
 
 type Failed = Exclude<Outcome<unknown>, { kind: 'done' }>;
@@ -16,9 +17,6 @@ const unanswered = (code: string): Failed => ({
 const answered = (status: number): Failed => ({
   ...{ kind: 'unknown', sent: true, retryAfter: undefined, status },
   error: new Error(`HTTP ${String(status)}`),
-});
-const refused = (status: number): Failed => ({
-  ...{ kind: 'refused', status, reason: '', message: 'no', causes: [], retryAfter: undefined },
 });
 
 /** For how long it is tried again, to the second, and what is told of it. */
@@ -42,8 +40,8 @@ describe('the first request of a client is sent again', () => {
       30,
     ],
     ['a proxy has no server yet', answered(503), 30],
-    ['the server is busy', refused(429), 30],
-    ['a token is not known yet', refused(401), 5],
+    ['the server is busy', refused(429, '', 'no'), 30],
+    ['a token is not known yet', refused(401, '', 'no'), 5],
   ])('while %s', async (_, outcome, seconds) => {
     expect(await persistence(outcome, 30_000)).toEqual({ seconds, told: ['api-trouble'] });
   });
@@ -55,7 +53,7 @@ describe('the first request of a client is sent again', () => {
     ['its authority is unknown', unanswered('UNABLE_TO_VERIFY_LEAF_SIGNATURE')],
     ['it does not speak TLS', unanswered('EPROTO')],
     ['something else answers', answered(404)],
-    ['it is not permitted', refused(403)],
+    ['it is not permitted', refused(403, '', 'no')],
   ])('not when %s', async (_, outcome) => {
     expect(await persistence(outcome, 30_000)).toEqual({ seconds: 0, told: [] });
   });

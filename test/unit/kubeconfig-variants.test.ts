@@ -3,6 +3,7 @@ import { kubeconfigAccess } from '../../src/cluster/access/kubeconfig.ts';
 import { systemClock } from '../../src/cluster/system-clock.ts';
 import { VARIANTS, type Meaning } from './kubeconfig-variants.ts';
 import { filesForTest } from './local-server.ts';
+import { failure } from './told.ts';
 
 async function read(file: string | Buffer): Promise<Meaning> {
   const kubeconfig = filesForTest().write('config', file);
@@ -20,8 +21,5 @@ it.each(VARIANTS)('a kubeconfig with $name', async ({ file, expected }) => {
     expect(await read(file)).toEqual(expected);
     return;
   }
-  await expect(read(file)).rejects.toMatchObject({
-    code: 'CONFIGURATION',
-    message: expect.stringMatching(expected) as string,
-  });
+  await expect(read(file)).rejects.toEqual(failure('CONFIGURATION', expected));
 });

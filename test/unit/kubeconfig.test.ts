@@ -7,6 +7,7 @@ import type { Clock } from '../../src/base/clock.ts';
 import type { ClusterAccess } from '../../src/cluster/sockets.ts';
 import { createAuthority, createClientCertificate, type KeyPair } from '../cluster/certificates.ts';
 import { filesForTest, type TestFiles } from './local-server.ts';
+import { failure } from './told.ts';
 
 let files: TestFiles;
 let now = 0;
@@ -266,10 +267,7 @@ describe('what is wrong with a kubeconfig is told in one line, without its conte
       /context a has no cluster with a server/,
     ],
   ])('%s', async (yaml, message) => {
-    await expect(accessBy(yaml)).rejects.toMatchObject({
-      code: 'CONFIGURATION',
-      message: expect.stringMatching(message) as string,
-    });
+    await expect(accessBy(yaml)).rejects.toEqual(failure('CONFIGURATION', message));
   });
 
   it.each([

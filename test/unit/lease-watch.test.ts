@@ -8,7 +8,7 @@ import type { WatchStream } from '../../src/cluster/watch-stream.ts';
 import { DirectRequests } from '../../src/testing/virtual/direct-requests.ts';
 import { Host } from '../../src/testing/virtual/host.ts';
 import { VirtualStream } from '../../src/testing/virtual/stream.ts';
-import { notFound, unknown } from '../sim/world/answers.ts';
+import { done, notFound, unknown } from '../sim/world/answers.ts';
 import { Served } from './api-server-served.ts';
 
 /** The requests of a client, noted on their way to the embedded API server. */
@@ -54,6 +54,7 @@ beforeEach(() => {
   host = new Host(served.time);
   noted = new Noted(served, host);
   view = viewOf('a');
+  return () => view.stopWatch();
 });
 
 const parts = () => ({ clock: host, random: () => 0 });
@@ -104,11 +105,24 @@ describe('the way in which a watch begins', () => {
     await served.time.advance(1_000);
     expect(view.synced).toBe(true);
     expect(noted.all).toEqual(['watch list', 'watch list', 'watch list']);
-    view.stopWatch();
   });
 });
 
 describe('a watch that is behind', () => {
+  /** The next watch without a list tells what the test passes to the returned function. */
+  function watchByHand(): (type: string, version: number) => void {
+    served.handler.watchDialect = 'no-watch-list';
+    const old = new VirtualStream(() => undefined);
+    noted.instead.push(
+      () => undefined,
+      () => Promise.resolve(done(old, 0)),
+    );
+    return (type, version) => {
+      const object = { metadata: { name: 'a', uid: 'uid', resourceVersion: String(version) } };
+      old.push(`${JSON.stringify({ type, object })}\n`);
+    };
+  }
+
   it('is not believed where it shows a Lease that a read has not found', async () => {
     served.create('a');
     served.handler.watchDialect = 'no-watch-list';
@@ -128,50 +142,30 @@ describe('a watch that is behind', () => {
     served.patch('a', { metadata: { labels: { x: 'y' } } });
     await served.time.advance(100);
     expect(seen).toEqual([false, true]);
-    view.stopWatch();
   });
 
   it('that tells of hundreds of old events at once is checked by a read or two', async () => {
-    served.handler.watchDialect = 'no-watch-list';
-    const old = new VirtualStream(() => undefined);
-    noted.instead.push(
-      () => undefined,
-      () => Promise.resolve({ kind: 'done', body: old, serverTime: 0 }),
-    );
+    const tell = watchByHand();
     view.startWatch();
     await served.time.advance(100);
     noted.all.length = 0;
-    for (let version = 1; version <= 300; version += 1) {
-      const object = { metadata: { name: 'a', uid: 'uid', resourceVersion: String(version) } };
-      old.push(`${JSON.stringify({ type: 'MODIFIED', object })}\n`);
-    }
+    for (let version = 1; version <= 300; version += 1) tell('MODIFIED', version);
     await served.time.advance(100);
     expect(noted.all).toEqual(['GET', 'GET']);
-    view.stopWatch();
   });
 
   it('is not believed either when it has told of a deletion before', async () => {
-    served.handler.watchDialect = 'no-watch-list';
-    const old = new VirtualStream(() => undefined);
-    noted.instead.push(
-      () => undefined,
-      () => Promise.resolve({ kind: 'done', body: old, serverTime: 0 }),
-      ...[missing, missing],
-    );
+    const tell = watchByHand();
+    noted.instead.push(missing, missing);
     const seen: boolean[] = [];
     view.subscribe(() => seen.push(view.state()?.lease !== undefined));
     view.startWatch();
     await served.time.advance(100);
-    const tell = (type: string, resourceVersion: string): void => {
-      const object = { metadata: { name: 'a', uid: 'uid', resourceVersion } };
-      old.push(`${JSON.stringify({ type, object })}\n`);
-    };
-    tell('DELETED', '3');
+    tell('DELETED', 3);
     await served.time.advance(100);
-    tell('ADDED', '4');
+    tell('ADDED', 4);
     await served.time.advance(100);
     expect(seen).not.toContain(true);
-    view.stopWatch();
   });
 
   it('is heard first by a process that stood still, before it reads', () => {
@@ -221,7 +215,6 @@ it.each([
       await served.time.advance(45_000);
     }
     expect(Math.min(noted.all.length, 3)).toBe(reads);
-    view.stopWatch();
   },
 );
 
@@ -244,6 +237,5 @@ it.each([
     expect(noted.all.filter((request) => request.startsWith('watch'))).toEqual([way]);
     expect(view.synced).toBe(true);
     expect(view.trouble).toBeUndefined();
-    view.stopWatch();
   },
 );

@@ -1,5 +1,6 @@
 import { description } from '../../src/cli/output/description.ts';
 import { listing } from '../../src/cli/output/listing.ts';
+import { formatEntry, parseEntry, type Entry } from '../../src/formats/entry.ts';
 import { microTime, type Lease } from '../../src/formats/lease.ts';
 import { factsOf, type Facts } from '../../src/inspect/facts.ts';
 import { Snapshot } from '../../src/inspect/snapshot.ts';
@@ -41,6 +42,13 @@ export function entry(of: string, words: Readonly<Record<string, string | number
   return Object.entries(all)
     .map(([word, value]) => `${word}=${String(value)}`)
     .join(' ');
+}
+
+/** An entry that says this besides; undefined where nothing can be read of it. */
+export function entryWith(more: string): Entry | undefined {
+  const since = '2026-11-21T09:30:05.000000Z';
+  const fields = { session: 's', sessionUid: 'u', ttl: 15, mode: 'shared', since } as const;
+  return parseEntry('1f9a3c21-17', formatEntry({ ...fields, more }));
 }
 
 /** @param entries - by the rest of their annotations, such as `holder/0a-1` */

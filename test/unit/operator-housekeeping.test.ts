@@ -29,9 +29,8 @@ describe('housekeeping', () => {
 
   it('revokes a session that is of no Pod and has been silent for long', async () => {
     const { reports } = world.leader();
-    const host = await world.pod('host');
+    await world.podWith('kept', 'host');
     const gone = world.process('laptop', '');
-    await world.time.settled(host.leasehold.lock('kept').acquire());
     await world.time.settled(gone.leasehold.lock('left').acquire());
     world.crash(gone);
     await world.time.advance(3 * A_SWEEP_MS);

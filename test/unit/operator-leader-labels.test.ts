@@ -68,6 +68,12 @@ async function resigned(conditions: { ready: boolean; serving?: boolean } = { re
   return pods;
 }
 
+/** The labels of Pods that lead, after so many milliseconds. */
+async function labelsAfter(duration: number): Promise<Record<string, string>> {
+  await world.time.advance(duration);
+  return world.leaderLabels();
+}
+
 const changes = (reports: readonly Report[]): string[] =>
   reports
     .filter((report) => report.type === 'leader-label')
@@ -81,8 +87,7 @@ describe('the label of a leader', () => {
     // Its Pod is replaced last.
     expect(world.deletionCosts()).toEqual({ 'web-0': '1000' });
     await leader.leasehold.election('web').resign();
-    await world.time.advance(SOON_MS);
-    expect(world.leaderLabels()).toEqual({ 'web-1': 'web' });
+    expect(await labelsAfter(SOON_MS)).toEqual({ 'web-1': 'web' });
     expect(world.deletionCosts()).toEqual({ 'web-1': '1000' });
     expect(changes(reports)).toEqual(['set web web-0', 'set web web-1', 'removed web web-0']);
     await world.time.advance(120_000);
@@ -98,11 +103,9 @@ describe('the label of a leader', () => {
     const leader = await world.pod('web-0');
     await world.editPod('web-0', { annotations: { [DELETION_COST]: '1000' } });
     await world.time.settled(leader.leasehold.election('web', { leaderLabel: true }).acquire());
-    await world.time.advance(SOON_MS);
-    expect(world.leaderLabels()).toEqual({ 'web-0': 'web' });
+    expect(await labelsAfter(SOON_MS)).toEqual({ 'web-0': 'web' });
     await leader.leasehold.election('web').resign();
-    await world.time.advance(10_000);
-    expect(world.leaderLabels()).toEqual({});
+    expect(await labelsAfter(10_000)).toEqual({});
     expect(world.deletionCosts()).toEqual({ 'web-0': '1000' });
   });
 
@@ -111,33 +114,28 @@ describe('the label of a leader', () => {
     const [first, second] = [await world.pod('web-0'), await world.pod('web-1')];
     const options = { leaderLabel: true };
     await world.time.settled(first.leasehold.election('web', options).acquire());
-    await world.time.advance(SOON_MS);
-    expect(world.leaderLabels()).toEqual({ 'web-0': 'web' });
+    expect(await labelsAfter(SOON_MS)).toEqual({ 'web-0': 'web' });
     await world.patchLease('web', { metadata: { labels: { 'leasehold.dev/leader-label': null } } });
     await first.leasehold.election('web').resign();
     await world.time.settled(second.leasehold.election('web', options).acquire());
-    await world.time.advance(SOON_MS);
-    expect(world.leaderLabels()).toEqual({ 'web-1': 'web' });
+    expect(await labelsAfter(SOON_MS)).toEqual({ 'web-1': 'web' });
   });
 
   it('stays with the leader that was until the new one can be reached', async () => {
     const { reports } = leading();
     await world.createService('all', { app: 'web' });
     const { leader, standby } = await resigned();
-    await world.time.advance(5_000);
-    expect(world.leaderLabels()).toEqual({ 'web-0': 'web', 'web-1': 'web' });
+    expect(await labelsAfter(5_000)).toEqual({ 'web-0': 'web', 'web-1': 'web' });
     endpoints.set('leader', [
       { uid: leader.uid, ready: true },
       { uid: standby.uid, ready: false },
     ]);
-    await world.time.advance(5_000);
-    expect(world.leaderLabels()).toEqual({ 'web-0': 'web', 'web-1': 'web' });
+    expect(await labelsAfter(5_000)).toEqual({ 'web-0': 'web', 'web-1': 'web' });
     endpoints.set('leader', [
       { uid: leader.uid, ready: true },
       { uid: standby.uid, ready: true },
     ]);
-    await world.time.advance(2_000);
-    expect(world.leaderLabels()).toEqual({ 'web-1': 'web' });
+    expect(await labelsAfter(2_000)).toEqual({ 'web-1': 'web' });
     expect(failures(reports)).toEqual([]);
   });
 
@@ -145,46 +143,37 @@ describe('the label of a leader', () => {
     leading();
     const leaving = { ready: false, serving: true };
     const { leader, standby } = await resigned(leaving);
-    await world.time.advance(5_000);
-    expect(world.leaderLabels()).toEqual({ 'web-0': 'web', 'web-1': 'web' });
+    expect(await labelsAfter(5_000)).toEqual({ 'web-0': 'web', 'web-1': 'web' });
     endpoints.set('leader', [
       { uid: leader.uid, ...leaving },
       { uid: standby.uid, ready: true },
     ]);
-    await world.time.advance(2_000);
-    expect(world.leaderLabels()).toEqual({ 'web-1': 'web' });
+    expect(await labelsAfter(2_000)).toEqual({ 'web-1': 'web' });
   });
 
   it('goes after half a minute from a leader that was, if the new one is not ready', async () => {
     leading();
     await resigned();
-    await world.time.advance(29_000);
-    expect(world.leaderLabels()).toEqual({ 'web-0': 'web', 'web-1': 'web' });
-    await world.time.advance(4_000);
-    expect(world.leaderLabels()).toEqual({ 'web-1': 'web' });
+    expect(await labelsAfter(29_000)).toEqual({ 'web-0': 'web', 'web-1': 'web' });
+    expect(await labelsAfter(4_000)).toEqual({ 'web-1': 'web' });
   });
 
   it('goes at once from a leader that no Service leads to', async () => {
     leading();
     await resigned({ ready: false });
-    await world.time.advance(SOON_MS);
-    expect(world.leaderLabels()).toEqual({ 'web-1': 'web' });
+    expect(await labelsAfter(SOON_MS)).toEqual({ 'web-1': 'web' });
   });
 
   it('goes from a leader that renews no more, and comes back with it', async () => {
     const { reports } = leading();
     const leader = await world.pod('web-0');
     await world.createLease(ledLease('web', 'web-0_1f9a3c21', ENABLED.metadata.labels));
-    await world.time.advance(SOON_MS);
-    expect(world.leaderLabels()).toEqual({ 'web-0': 'web' });
-    await world.time.advance(13_000);
-    expect(world.leaderLabels()).toEqual({ 'web-0': 'web' });
-    await world.time.advance(8_000);
-    expect(world.leaderLabels()).toEqual({});
+    expect(await labelsAfter(SOON_MS)).toEqual({ 'web-0': 'web' });
+    expect(await labelsAfter(13_000)).toEqual({ 'web-0': 'web' });
+    expect(await labelsAfter(8_000)).toEqual({});
     const renewTime = microTime(leader.host.wall());
     await world.patchLease('web', { spec: { renewTime } });
-    await world.time.advance(SOON_MS);
-    expect(world.leaderLabels()).toEqual({ 'web-0': 'web' });
+    expect(await labelsAfter(SOON_MS)).toEqual({ 'web-0': 'web' });
     expect(failures(reports)).toEqual([]);
   });
 
@@ -195,16 +184,14 @@ describe('the label of a leader', () => {
     requests.breakWatches();
     await world.time.advance(60_000);
     host.cut = false;
-    await world.time.advance(60_000);
-    expect(world.leaderLabels()).toEqual({ 'web-0': 'web' });
+    expect(await labelsAfter(60_000)).toEqual({ 'web-0': 'web' });
   });
 
   it('goes when the Lease is deleted, or opted out', async () => {
     leading();
     await leaderAndStandby();
     await world.patchLease('web', { metadata: { labels: { 'leasehold.dev/leader-label': null } } });
-    await world.time.advance(SOON_MS);
-    expect(world.leaderLabels()).toEqual({});
+    expect(await labelsAfter(SOON_MS)).toEqual({});
   });
 
   it('is taken from whoever else has it, and put back where it is missing', async () => {
@@ -212,11 +199,9 @@ describe('the label of a leader', () => {
     const { leader, standby } = await leaderAndStandby();
     await world.editPod(standby.name, { labels: { [LEADER]: 'web' } });
     await world.editPod(leader.name, { labels: { [LEADER]: 'planted' } });
-    await world.time.advance(SOON_MS);
-    expect(world.leaderLabels()).toEqual({ 'web-0': 'web' });
+    expect(await labelsAfter(SOON_MS)).toEqual({ 'web-0': 'web' });
     await world.editPod(leader.name, { labels: { [LEADER]: null } });
-    await world.time.advance(SOON_MS);
-    expect(world.leaderLabels()).toEqual({ 'web-0': 'web' });
+    expect(await labelsAfter(SOON_MS)).toEqual({ 'web-0': 'web' });
     expect(failures(reports)).toEqual([]);
   });
 
@@ -232,8 +217,7 @@ describe('the label of a leader', () => {
     });
     lead();
     await leaderAndStandby();
-    await world.time.advance(5_000);
-    expect(world.leaderLabels()).toEqual({ 'web-0': 'web' });
+    expect(await labelsAfter(5_000)).toEqual({ 'web-0': 'web' });
     expect(patches).toBe(2);
     expect(failures(reports)).toHaveLength(1);
   });
@@ -258,57 +242,47 @@ describe('the label of a leader', () => {
     await world.time.advance(60_000);
     expect(patches).toBeLessThan(60);
     heard.resolve(undefined);
-    await world.time.advance(SOON_MS);
-    expect(world.leaderLabels()).toEqual({ 'web-1': 'web' });
+    expect(await labelsAfter(SOON_MS)).toEqual({ 'web-1': 'web' });
   });
 
   it('is left alone where an election is not opted in, and without --leader-label', async () => {
-    const without = world.operator();
-    without.lead();
+    const without = world.leader();
     await leaderAndStandby();
     expect(world.leaderLabels()).toEqual({});
     without.stop();
     const { reports, lead } = operator();
     await world.editPod('web-1', { labels: { [LEADER]: 'other' } });
     lead();
-    await world.time.advance(SOON_MS);
-    expect(world.leaderLabels()).toEqual({ 'web-0': 'web', 'web-1': 'other' });
+    expect(await labelsAfter(SOON_MS)).toEqual({ 'web-0': 'web', 'web-1': 'other' });
     expect(changes(reports)).toEqual(['set web web-0']);
   });
 });
 
 describe('another operator', () => {
   it('goes on in the middle', async () => {
-    const first = operator();
-    first.lead();
+    const first = leading();
     const { standby } = await resigned();
     await world.time.advance(2_000);
     first.stop();
     expect(world.leaderLabels()).toEqual({ 'web-0': 'web', 'web-1': 'web' });
-    const second = operator();
-    second.lead();
-    await world.time.advance(2_000);
-    expect(world.leaderLabels()).toEqual({ 'web-0': 'web', 'web-1': 'web' });
+    const second = leading();
+    expect(await labelsAfter(2_000)).toEqual({ 'web-0': 'web', 'web-1': 'web' });
     endpoints.set('leader', [{ uid: standby.uid, ready: true }]);
-    await world.time.advance(2_000);
-    expect(world.leaderLabels()).toEqual({ 'web-1': 'web' });
+    expect(await labelsAfter(2_000)).toEqual({ 'web-1': 'web' });
     expect(changes(second.reports)).toEqual(['removed web web-0']);
   });
 
   it('takes away what is left of an election that went while nobody led', async () => {
-    const first = operator();
-    first.lead();
+    const first = leading();
     await leaderAndStandby();
     first.stop();
     await world.patchLease('web', { metadata: { labels: { 'leasehold.dev/leader-label': null } } });
     leading();
-    await world.time.advance(SOON_MS);
-    expect(world.leaderLabels()).toEqual({});
+    expect(await labelsAfter(SOON_MS)).toEqual({});
   });
 
   it('does no harm at the same time', async () => {
-    const operators = [operator(), operator()];
-    for (const { lead } of operators) lead();
+    const operators = [leading(), leading()];
     const { leader, standby } = await leaderAndStandby();
     for (const [from, to] of [
       [leader, standby],
@@ -318,8 +292,7 @@ describe('another operator', () => {
       await from.leasehold.election('web').resign();
       const again = from.leasehold.election('web').acquire();
       again.catch(() => undefined);
-      await world.time.advance(5_000);
-      expect(world.leaderLabels()).toEqual({ [to.name]: 'web' });
+      expect(await labelsAfter(5_000)).toEqual({ [to.name]: 'web' });
     }
     expect(operators.flatMap(({ reports }) => failures(reports))).toEqual([]);
   });

@@ -12,11 +12,10 @@ import { Settler } from '../../src/recovery/operator/settler.ts';
 import { DirectRequests } from '../../src/testing/virtual/direct-requests.ts';
 import { Host } from '../../src/testing/virtual/host.ts';
 import { unknown } from '../sim/world/answers.ts';
+import { entry } from './leases.ts';
 import { OperatorWorld, intercept } from './operator-world.ts';
 
 const session = (name: string): SessionRef => ({ namespace: 'default', name, uid: `uid-${name}` });
-const entry = (name: string, more = ''): string =>
-  `v=1 session=${name} uid=uid-${name} ttl=15 mode=exclusive${more}`;
 
 let world: OperatorWorld;
 let requests: DirectRequests;
@@ -37,18 +36,12 @@ beforeEach(async () => {
   reports = [];
   settler = new Settler({ apiOf, clock, index, report: (report) => reports.push(report) });
   missing = new MissingSessions({ apiOf, clock, settler });
-  await world.createLease({
-    metadata: {
-      name: 'invoices',
-      labels: { 'leasehold.dev/role': 'lock' },
-      annotations: {
-        'holder.leasehold.dev/a-1': entry('a'),
-        'queue.leasehold.dev/b-1': entry('b', ' seen=1'),
-        'queue.leasehold.dev/c-1': entry('c', ' seen=2'),
-      },
-    },
-    spec: { holderIdentity: 'a' },
-  });
+  const annotations = {
+    'holder.leasehold.dev/a-1': entry('a'),
+    'queue.leasehold.dev/b-1': entry('b', { seen: 1 }),
+    'queue.leasehold.dev/c-1': entry('c', { seen: 2 }),
+  };
+  await world.createLock('invoices', annotations, { holderIdentity: 'a' });
   const lease = world.lease('invoices');
   const indexed = lease && indexedLock(lease);
   if (!indexed) throw new Error('no lock');
@@ -165,7 +158,7 @@ it('leaves a session what it has that lives again, as after a restore of etcd', 
 
 it('leaves a holder with a lock-delay in until that is over', async () => {
   await world.patchLease('invoices', {
-    metadata: { annotations: { 'holder.leasehold.dev/a-1': entry('a', ' delay=30') } },
+    metadata: { annotations: { 'holder.leasehold.dev/a-1': entry('a', { delay: 30 }) } },
   });
   settler.isDead(session('a'), undefined);
   await world.time.settled(settler.settleLocksOf(session('a')));
@@ -178,7 +171,7 @@ it('leaves a holder with a lock-delay in until that is over', async () => {
 });
 
 it('leaves alone what a newer version wrote, and does not tell of it', async () => {
-  const newer = entry('a').replace('v=1', 'v=2');
+  const newer = entry('a', { v: 2 });
   await world.patchLease('invoices', {
     metadata: { annotations: { 'holder.leasehold.dev/a-1': newer } },
   });

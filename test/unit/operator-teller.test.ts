@@ -244,16 +244,10 @@ describe('a queue that does not move', () => {
       'missing',
     ],
   ])('is told behind %s', async (_, holders, behind) => {
-    await world.createLease({
-      metadata: {
-        name: 'left',
-        labels: { 'leasehold.dev/role': 'lock' },
-        annotations: {
-          // Of a newer version, which nobody here may touch.
-          'queue.leasehold.dev/0b-1': 'v=2 session=s uid=u ttl=15 mode=exclusive seen=1',
-          ...holders,
-        },
-      },
+    await world.createLock('left', {
+      // Of a newer version, which nobody here may touch.
+      'queue.leasehold.dev/0b-1': 'v=2 session=s uid=u ttl=15 mode=exclusive seen=1',
+      ...holders,
     });
     await world.time.advance(STUCK_MS + A_LOOK_MS);
     expect(told('stuck')).toMatchObject([{ lock: 'left', behind }]);

@@ -2,7 +2,6 @@ import { createServer } from 'node:http';
 import { Gauge, Registry } from 'prom-client';
 import { afterEach, describe, expect, it } from 'vitest';
 import { systemClock } from '../../src/cluster/system-clock.ts';
-import { isLeaseholdError } from '../../src/base/errors.ts';
 import {
   checkOperatorPermissions,
   CountingTransport,
@@ -24,6 +23,7 @@ import {
   revoked,
   settled,
 } from './operator-telling-given.ts';
+import { failure, notingLogger } from './told.ts';
 
 describe('the metrics', () => {
   it('count what is reported, and tell the time from the death to the next holder', async () => {
@@ -110,17 +110,9 @@ describe('the metrics', () => {
 });
 
 it('the log tells the proof of each death, each label, and the same trouble once a minute', () => {
-  const lines: { level: string; fields: object; message: string }[] = [];
-  const line =
-    (level: string) =>
-    (fields: object, message: string): void => {
-      lines.push({ level, fields, message });
-    };
+  const { logger, lines } = notingLogger();
   const clock = new StandingClock();
-  const log = operatorLog(
-    { debug: line('debug'), info: line('info'), warn: line('warn'), error: line('error') },
-    clock,
-  );
+  const log = operatorLog(logger, clock);
   log(revoked);
   expect(lines.pop()).toMatchObject({
     level: 'info',
@@ -176,12 +168,9 @@ describe('the permissions', () => {
 
   it('are named with the rule to add where they are missing', async () => {
     const requests = reviewer(({ resource, verb }) => resource !== 'pods' || verb === 'list');
-    const error = await checkOperatorPermissions(requests, undefined, 'own').catch(
-      (reason: unknown) => reason,
-    );
-    expect(isLeaseholdError(error, 'FORBIDDEN')).toBe(true);
-    expect(String(error)).toContain(
-      'watch pods in all namespaces: add to a ClusterRole { apiGroups: [""], resources: ["pods"], verbs: ["list", "watch"] }',
+    const rule = '{ apiGroups: [""], resources: ["pods"], verbs: ["list", "watch"] }';
+    await expect(checkOperatorPermissions(requests, undefined, 'own')).rejects.toEqual(
+      failure('FORBIDDEN', `watch pods in all namespaces: add to a ClusterRole ${rule}`),
     );
   });
 

@@ -1,5 +1,4 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { isLeaseholdError } from '../../src/base/errors.ts';
 import type { Lease } from '../../src/formats/lease.ts';
 import { holderPatterns } from '../../src/recovery/operator/holder.ts';
 import type { ObservedPod } from '../../src/recovery/operator/observed-pod.ts';
@@ -17,6 +16,7 @@ import {
   toldAt,
   verdictOnLeader,
 } from './operator-given.ts';
+import { failure } from './told.ts';
 
 const alive = { state: running('10:00:00') };
 
@@ -334,10 +334,5 @@ describe('which Leases may be released', () => {
 });
 
 it.each(['(?<pod>', 'no-group', '(?<host>.+)'])('refuses the pattern of holders %s', (source) => {
-  expect.assertions(1);
-  try {
-    holderPatterns([source]);
-  } catch (error) {
-    expect(isLeaseholdError(error, 'INVALID_ARGUMENT')).toBe(true);
-  }
+  expect(() => holderPatterns([source])).toThrow(failure('INVALID_ARGUMENT'));
 });

@@ -109,8 +109,7 @@ describe('the Lease of a leader whose container has ended', () => {
   });
 
   it('is released once by two operators that lead at the same time', async () => {
-    const operators = [world.operator(), world.operator()];
-    for (const { lead } of operators) lead();
+    const operators = [world.leader(), world.leader()];
     const { leader, next } = await leaderAndSuccessor();
     await optIn();
     await world.die(leader);

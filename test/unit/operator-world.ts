@@ -118,6 +118,12 @@ export class OperatorWorld {
     await this.#ask({ method: 'POST', path: LEASES, body: lease });
   }
 
+  /** A lock with these entries, as nobody in this world has written it. */
+  async createLock(name: string, annotations: object, spec?: object): Promise<void> {
+    const labels = { 'leasehold.dev/role': 'lock' };
+    await this.createLease({ metadata: { name, labels, annotations }, spec });
+  }
+
   /** @param manager - who does it, as the server notes it */
   async patchLease(name: string, patch: object, manager = 'leasehold'): Promise<void> {
     await this.#patch(`${LEASES}/${name}`, patch, manager);

@@ -52,23 +52,16 @@ describe('the operator', () => {
     await world.die(holder);
     await world.time.settled(next, SOON_MS);
     const { name, uid } = world.sessionOf('');
-    await world.createLease({
-      metadata: {
-        name: 'late',
-        labels: { 'leasehold.dev/role': 'lock' },
-        annotations: {
-          'holder.leasehold.dev/0a-1': `v=1 session=${name} uid=${uid} ttl=15 mode=exclusive`,
-        },
-      },
-      spec: { holderIdentity: name },
-    });
+    const annotations = {
+      'holder.leasehold.dev/0a-1': `v=1 session=${name} uid=${uid} ttl=15 mode=exclusive`,
+    };
+    await world.createLock('late', annotations, { holderIdentity: name });
     await world.time.advance(SOON_MS);
     expect(world.lease('late')).toBeUndefined();
   });
 
   it('goes on where another one was interrupted after its first write', async () => {
-    const first = world.operator();
-    first.lead();
+    const first = world.leader();
     const holder = await world.podWith('a');
     await world.time.settled(holder.leasehold.lock('b').acquire());
     await world.time.advance(5_000);
@@ -89,8 +82,7 @@ describe('the operator', () => {
   });
 
   it('does no harm when two lead at once', async () => {
-    const operators = [world.operator(), world.operator()];
-    for (const { lead } of operators) lead();
+    const operators = [world.leader(), world.leader()];
     const pods = await Promise.all(
       Array.from({ length: 20 }, (_, at) => world.pod(`p-${String(at)}`)),
     );

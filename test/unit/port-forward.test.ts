@@ -5,7 +5,7 @@ import { createServer as createHttpsServer } from 'node:https';
 import { createServer, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
-import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { wayThrough } from '../../src/cluster/access/proxy.ts';
 import { forwardPort } from '../../src/cluster/port-forward.ts';
 import type { ClusterAccess } from '../../src/cluster/sockets.ts';
@@ -14,31 +14,24 @@ import {
   createAuthority,
   createClientCertificate,
   createServingCertificate,
-  type KeyPair,
 } from '../cluster/certificates.ts';
 import { PortForwarding } from '../cluster/port-forwarding.ts';
 import { httpProxy } from './local-proxy.ts';
-import { listen } from './local-server.ts';
+import { accessTo, listen } from './local-server.ts';
 
 const POD = { namespace: 'billing', pod: 'orders-0', port: 7118 };
 const clock = systemClock();
 const { signal } = new AbortController();
 
-let authority: KeyPair;
-beforeAll(async () => {
-  authority = await createAuthority();
-});
+const authority = await createAuthority();
 
-function accessTo(server: string, more: Partial<ClusterAccess> = {}): ClusterAccess {
-  const authorization = (): string => 'Bearer a-token';
-  return { server, namespace: 'billing', source: 'a test', tls: {}, authorization, ...more };
-}
+const CREDENTIALS = { authorization: (): string => 'Bearer a-token' };
 
 /** An API server with a Pod whose port is served by `serve`. */
 async function start(serve: (socket: Socket) => void) {
   const server = createHttpServer();
   const forwarding = new PortForwarding(server);
-  const access = accessTo(`http://127.0.0.1:${String(await listen(server))}`);
+  const access = accessTo(await listen(server), CREDENTIALS);
   const port = await listen(createServer(serve));
   forwarding.ports.set('orders-0:7118', port);
   onTestFinished(() => forwarding.cut());
@@ -136,13 +129,13 @@ describe('a port of a Pod, through the API server', () => {
     let now = 0;
     // Each look at it takes four seconds.
     const hasty = { ...clock, now: () => (now += 3_950) };
-    const access = accessTo(`http://127.0.0.1:${String(silent)}`);
+    const access = accessTo(silent, CREDENTIALS);
     expect(await forwardPort({ access, clock: hasty }, POD, signal)).toMatchObject({
       kind: 'unknown',
       error: { message: 'Opening handshake has timed out' },
     });
     const plain = await listen(createHttpServer((_, response) => void response.end('{}')));
-    const other = accessTo(`http://127.0.0.1:${String(plain)}`);
+    const other = accessTo(plain, CREDENTIALS);
     expect(await forwardPort({ access: other, clock }, POD, signal)).toMatchObject({
       kind: 'unknown',
       error: { message: 'the answer is no WebSocket' },
@@ -165,7 +158,9 @@ describe('a port of a Pod, through the API server', () => {
     const url = new URL(`http://user:word@127.0.0.1:${String(proxy.port)}`);
     const client = await createClientCertificate(authority, 'jane', []);
     const name = `https://127.0.0.1:${String(port)}`;
-    const access = accessTo(name, {
+    const access = accessTo(port, {
+      ...CREDENTIALS,
+      server: name,
       tls: { ca, cert: client.certificate, key: client.key },
       ...wayThrough({ url, source: 'a test' }, name),
     });

@@ -1,26 +1,18 @@
 import { createServer as createHttpServer } from 'node:http';
 import { Socket } from 'node:net';
-import { afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { kubeconfigAccess } from '../../src/cluster/access/kubeconfig.ts';
 import { systemClock } from '../../src/cluster/system-clock.ts';
 import { connect, type LeaseholdEvent } from '../../src/index.ts';
 import { Transport } from '../../src/cluster/transport.ts';
 import { ApiServer } from '../../src/testing/index.ts';
-import {
-  createAuthority,
-  createServingCertificate,
-  type KeyPair,
-} from '../cluster/certificates.ts';
+import { createAuthority, createServingCertificate } from '../cluster/certificates.ts';
 import { kubeconfigOf } from '../cluster/kubeconfig.ts';
-import { httpProxy, socksProxy } from './local-proxy.ts';
+import { httpProxy, socksProxy, type LocalProxy } from './local-proxy.ts';
 import { filesForTest, listen } from './local-server.ts';
 import { openWatch, startServer, type NamedServer } from './named-server.ts';
 
-let authority: KeyPair;
-
-beforeAll(async () => {
-  authority = await createAuthority();
-});
+const authority = await createAuthority();
 
 beforeEach(() => {
   for (const name of ['HTTPS_PROXY', 'HTTP_PROXY', 'NO_PROXY']) {
@@ -67,6 +59,12 @@ function through(
     server: `https://${host}:${String(port)}`,
     'proxy-url': `${scheme}://${login}127.0.0.1:${String(proxy.port)}`,
   });
+}
+
+/** The server `api.example`, and a way to it through this proxy. */
+async function tunnel(starting: Promise<LocalProxy>, how?: Parameters<typeof through>[2]) {
+  const [server, proxy] = [await serverNamed('api.example'), await starting];
+  return { server, proxy, transport: await through(proxy, server, how) };
 }
 
 const version = { method: 'GET', path: '/version' } as const;
@@ -120,10 +118,8 @@ describe.each([
   });
 
   it('a watch goes on after a long silence', async () => {
-    const server = await serverNamed('api.example');
-    const proxy = await start();
     const limits = vi.spyOn(Socket.prototype, 'setTimeout');
-    const transport = await through(proxy, server, { scheme });
+    const { server, transport } = await tunnel(start(), { scheme });
     const watch = await openWatch(transport);
     const read = new Promise<string>((resolve, reject) => {
       watch.read((bytes) => {
@@ -138,9 +134,7 @@ describe.each([
   });
 
   it('a watch ends with its tunnel, and requests go on', async () => {
-    const server = await serverNamed('api.example');
-    const proxy = await start();
-    const transport = await through(proxy, server, { scheme });
+    const { proxy, transport } = await tunnel(start(), { scheme });
     const watch = await openWatch(transport);
     expect(await transport.request(version)).toMatchObject({ kind: 'done' });
     const end = new Promise((resolve) => {
@@ -153,18 +147,14 @@ describe.each([
   });
 
   it('gets the credentials in its address', async () => {
-    const server = await serverNamed('api.example');
-    const proxy = await start();
-    const transport = await through(proxy, server, { scheme, login: 'jane:p%40ss%@' });
+    const { proxy, transport } = await tunnel(start(), { scheme, login: 'jane:p%40ss%@' });
     expect(await transport.request(version)).toMatchObject({ kind: 'done' });
     const basic = `Basic ${Buffer.from('jane:p@ss%').toString('base64')}`;
     expect(proxy.credentials).toEqual([scheme === 'socks5' ? 'jane:p@ss%' : basic]);
   });
 
   it('many watches share connections', async () => {
-    const server = await serverNamed('api.example');
-    const proxy = await start();
-    const transport = await through(proxy, server, { scheme });
+    const { proxy, transport } = await tunnel(start(), { scheme });
     await Promise.all(Array.from({ length: 30 }, () => openWatch(transport)));
     expect(proxy.asked).toHaveLength(16 + 1);
   });
@@ -219,9 +209,7 @@ describe('a proxy', () => {
   });
 
   it('whose tunnels break costs a read nothing, and leaves a write in doubt', async () => {
-    const server = await serverNamed('api.example');
-    const proxy = await httpProxy();
-    const transport = await through(proxy, server);
+    const { server, transport } = await tunnel(httpProxy());
     expect(await transport.request(version)).toMatchObject({ kind: 'done' });
     server.breakNext();
     expect(await transport.request(version)).toMatchObject({ kind: 'done' });
@@ -269,9 +257,10 @@ it('an http proxy forwards requests to a server without TLS', async () => {
 });
 
 it('the dot at the end of a full name is not part of it for TLS', async () => {
-  const server = await serverNamed('api.example');
-  const proxy = await socksProxy();
-  const transport = await through(proxy, server, { scheme: 'socks5', host: 'api.example.' });
+  const { server, proxy, transport } = await tunnel(socksProxy(), {
+    scheme: 'socks5',
+    host: 'api.example.',
+  });
   expect(await transport.request(version)).toMatchObject({ kind: 'done' });
   expect(proxy.asked).toEqual([`api.example.:${String(server.port)}`]);
   expect(server.greeted).toEqual(['api.example']);

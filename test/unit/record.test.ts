@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { attemptId, parseEntry } from '../../src/formats/entry.ts';
-import type { Lease } from '../../src/formats/lease.ts';
 import { parseRecord } from '../../src/formats/record.ts';
+import { entry, lease, lock } from './leases.ts';
+import { failure } from './told.ts';
 
 describe('an entry', () => {
   it.each(['', 'yesterday', '2026-13-45'])('with since=%s is read, without a time', (since) => {
@@ -42,63 +43,39 @@ describe('an entry', () => {
   });
 });
 
-function lease(parts: {
-  annotations?: Record<string, string>;
-  labels?: Record<string, string>;
-  spec?: Lease['spec'];
-}): Lease {
-  const { annotations, labels, spec } = parts;
-  return {
-    metadata: {
-      name: 'x',
-      uid: 'u',
-      resourceVersion: '7',
-      ...(annotations ? { annotations } : {}),
-      ...(labels ? { labels } : {}),
-    },
-    ...(spec ? { spec } : {}),
-  };
-}
-
-const LOCK = { 'leasehold.dev/role': 'lock' };
-const entry = (seen: number): string =>
-  `v=1 session=s uid=u ttl=15 mode=exclusive seen=${String(seen)}`;
+const SESSION = { 'leasehold.dev/role': 'session' };
+const seen = (version: number): string => entry('s', { seen: version });
 
 describe('a record', () => {
   it.each([
-    ['a Lease without role and entries', lease({ spec: { holderIdentity: 'me' } })],
-    ['a session', lease({ labels: { 'leasehold.dev/role': 'session' } })],
+    ['a Lease without role and entries', lease('x', {}, { holderIdentity: 'me' })],
+    ['a session', lease('x', { labels: SESSION })],
     [
       'a session with an entry',
-      lease({
-        labels: { 'leasehold.dev/role': 'session' },
-        annotations: { 'holder.leasehold.dev/0a-1': entry(1) },
-      }),
+      lease('x', { labels: SESSION, annotations: { 'holder.leasehold.dev/0a-1': seen(1) } }),
     ],
-    ['a lock with a strategy', lease({ labels: LOCK, spec: { strategy: 'Oldest' } })],
+    ['a lock with a strategy', lock('x', {}, { strategy: 'Oldest' })],
     ['a Lease without anything', { metadata: { name: 'x' } }],
   ])('is not %s', (_, foreign) => {
-    expect(() => parseRecord(foreign)).toThrow(
-      expect.objectContaining({ code: 'FOREIGN_LEASE' }) as Error,
-    );
+    expect(() => parseRecord(foreign)).toThrow(failure('FOREIGN_LEASE'));
   });
 
   it('is one that lost its label, and one without entries', () => {
-    const unlabelled = lease({ annotations: { 'queue.leasehold.dev/0a-1': entry(1) } });
+    const unlabelled = lease('x', { annotations: { 'queue.leasehold.dev/0a-1': seen(1) } });
     expect(parseRecord(unlabelled).queue).toHaveLength(1);
-    expect(parseRecord(lease({ labels: LOCK }))).toMatchObject({ holders: [], queue: [] });
+    expect(parseRecord(lease('x', { labels: { 'leasehold.dev/role': 'lock' } }))).toMatchObject({
+      holders: [],
+      queue: [],
+    });
   });
 
   it('queues by what was seen first, as numbers, then by id', () => {
     const record = parseRecord(
-      lease({
-        labels: LOCK,
-        annotations: {
-          'queue.leasehold.dev/0a-1': entry(10),
-          'queue.leasehold.dev/0b-1': entry(9),
-          'queue.leasehold.dev/0d-1': entry(9),
-          'queue.leasehold.dev/0c-1': entry(100),
-        },
+      lock('x', {
+        'queue/0a-1': seen(10),
+        'queue/0b-1': seen(9),
+        'queue/0d-1': seen(9),
+        'queue/0c-1': seen(100),
       }),
     );
     expect(record.queue.map(({ id }) => id)).toEqual(['0b-1', '0d-1', '0a-1', '0c-1']);

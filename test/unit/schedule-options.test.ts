@@ -1,19 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { isLeaseholdError } from '../../src/base/errors.ts';
 import { planOf, type OnceOptions } from '../../src/schedule/options.ts';
+import { failure } from './told.ts';
 
 const NOW = Date.UTC(2026, 10, 21);
 const plan = (options: OnceOptions) => planOf('job', options, NOW).plan;
-
-function refusal(options: object): string {
-  try {
-    planOf('job', options as OnceOptions, NOW);
-  } catch (error) {
-    if (isLeaseholdError(error, 'INVALID_ARGUMENT')) return error.message;
-    throw error;
-  }
-  throw new Error('it was not refused');
-}
 
 describe('the options of a job', () => {
   it('say when it is due and for how long it may run', () => {
@@ -59,6 +49,6 @@ describe('the options of a job', () => {
     ],
     ['another way to catch up', { every: '1m', atMost: '1m', catchUp: 'all' }, /catchUp/],
   ])('are refused: %s', (_, options, message) => {
-    expect(refusal(options)).toMatch(message);
+    expect(() => plan(options as OnceOptions)).toThrow(failure('INVALID_ARGUMENT', message));
   });
 });

@@ -4,6 +4,7 @@ import { atLast } from '../../src/base/soon.ts';
 import type { NameList } from '../../src/lock-server/server/admission.ts';
 import { Host } from '../../src/lock-server/server/partition-host.ts';
 import { PROTOCOL } from '../../src/lock-server/server/messages.ts';
+import { Host as Machine } from '../../src/testing/virtual/host.ts';
 import { VirtualTime } from '../../src/testing/virtual/time.ts';
 
 const LIMITS = { connections: 3, ofClient: 10, ofLock: 10, ofPartition: 10 };
@@ -17,12 +18,7 @@ class TestHost {
   #reading = 0;
 
   constructor(limits = LIMITS) {
-    const { time } = this;
-    const clock = {
-      now: () => time.now,
-      wall: () => time.now,
-      schedule: time.schedule.bind(time),
-    };
+    const clock = new Machine(this.time);
     this.host = new Host({
       ...{ clock, limits, ttl: 12_500 },
       isGenuine: async () => {

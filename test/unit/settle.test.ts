@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Entry } from '../../src/formats/entry.ts';
-import type { Lease } from '../../src/formats/lease.ts';
 import { parseRecord, type LockRecord } from '../../src/formats/record.ts';
 import { holderIdentityOf, lockSpec, settle, settledLease } from '../../src/formats/settle.ts';
 import { deadSessions, lockLeases } from './arbitraries.ts';
+import { lock } from './leases.ts';
 
 const ids = (entries: readonly Entry[]): string[] => entries.map(({ id }) => id);
 
@@ -58,31 +58,23 @@ describe('settle', () => {
 });
 
 describe('settle, by example', () => {
-  const lease = (annotations: Record<string, string>): Lease => ({
-    metadata: {
-      name: 'x',
-      uid: 'u',
-      resourceVersion: '100',
-      labels: { 'leasehold.dev/role': 'lock' },
-      annotations,
-    },
-  });
+  const recordOf = (entries: Record<string, string>): LockRecord => {
+    const { metadata } = lock('x', entries);
+    return parseRecord({ metadata: { ...metadata, resourceVersion: '100' } });
+  };
   const a = 'v=1 session=a-0a uid=ua ttl=15 mode=exclusive';
   const b = 'v=1 session=b-0b uid=ub ttl=15 mode=exclusive seen=50';
   const alive = (): boolean => false;
 
   it('leaves the fence of a holder as it is', () => {
-    const holder = { 'holder.leasehold.dev/0a-1': `${a} fence=7` };
-    const record = parseRecord(lease({ ...holder, 'queue.leasehold.dev/0b-1': b }));
+    const record = recordOf({ 'holder/0a-1': `${a} fence=7`, 'queue/0b-1': b });
     const settlement = settle(record, ({ id }) => id === '0b-1');
     expect(settlement).toMatchObject({ annotations: { 'queue.leasehold.dev/0b-1': null } });
     expect(settlement).not.toHaveProperty(['annotations', 'holder.leasehold.dev/0a-1']);
   });
 
   it('stamps the fence of a creator when it rewrites the record', () => {
-    const record = parseRecord(
-      lease({ 'holder.leasehold.dev/0a-1': a, 'queue.leasehold.dev/0b-1': b }),
-    );
+    const record = recordOf({ 'holder/0a-1': a, 'queue/0b-1': b });
     const settlement = settle(record, (entry) => entry.id === '0b-1');
     expect(settlement).toMatchObject({
       annotations: { 'holder.leasehold.dev/0a-1': `${a} fence=100` },
@@ -90,9 +82,7 @@ describe('settle, by example', () => {
   });
 
   it('drops a join that landed after its grant', () => {
-    const record = parseRecord(
-      lease({ 'holder.leasehold.dev/0b-1': b, 'queue.leasehold.dev/0b-1': b }),
-    );
+    const record = recordOf({ 'holder/0b-1': b, 'queue/0b-1': b });
     expect(settle(record, alive)).toMatchObject({
       annotations: { 'queue.leasehold.dev/0b-1': null },
       granted: [],
@@ -101,9 +91,7 @@ describe('settle, by example', () => {
   });
 
   it('names the first holder and counts the rest', () => {
-    const record = parseRecord(
-      lease({ 'holder.leasehold.dev/0a-1': a, 'holder.leasehold.dev/0b-1': b }),
-    );
+    const record = recordOf({ 'holder/0a-1': a, 'holder/0b-1': b });
     expect(holderIdentityOf(record.holders)).toBe('a-0a +1');
     expect(holderIdentityOf(record.holders.slice(0, 1))).toBe('a-0a');
     expect(holderIdentityOf([])).toBe('');

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { Validator } from '@seriousme/openapi-schema-validator';
 import { describe, expect, it } from 'vitest';
-import { isLeaseholdError } from '../../src/base/errors.ts';
 import { readRequest, ROUTES } from '../../src/cli/sidecar/request.ts';
+import { failure } from './told.ts';
 
 interface Body {
   readonly content: {
@@ -93,13 +93,6 @@ describe('a request', () => {
     ['POST', '/locks/%ff', '', 'percent-encoded'],
     ['PUT', '/locks/x/', '', 'letters, digits'],
   ])('%s %s %s is refused with a hint', (method, url, body, hint) => {
-    let error: unknown;
-    try {
-      readRequest(method, url, body);
-    } catch (thrown) {
-      error = thrown;
-    }
-    expect(isLeaseholdError(error, 'INVALID_ARGUMENT')).toBe(true);
-    expect((error as Error).message).toContain(hint);
+    expect(() => readRequest(method, url, body)).toThrow(failure('INVALID_ARGUMENT', hint));
   });
 });

@@ -21,6 +21,7 @@ const cluster: Cluster = {
   choice: { kubeconfig: '/etc/kubeconfig' },
 };
 const session = { name: 'a-1f9a3c21', uid: 'uid', ttl: 15 };
+const term = { election: 'controller', identity: 'a_1', acquireTime: '1' };
 let announcements: Announcements;
 
 beforeEach(() => {
@@ -82,7 +83,6 @@ describe('an announcement', () => {
 
   it('has one term of an election, the last that may stand in the Lease', () => {
     const announcement = announce();
-    const term = { election: 'controller', identity: 'a_1', acquireTime: '1' };
     announcement.termBegan(term);
     announcement.termBegan({ ...term, acquireTime: '2' });
     announcement.termBegan({ ...term, election: 'other' });
@@ -99,7 +99,6 @@ describe('an announcement', () => {
 
   it('has the Lease of a hold and of a term as it was last seen, until they are over', () => {
     const announcement = announce();
-    const term = { election: 'controller', identity: 'a_1', acquireTime: '1' };
     const lease = (version: number): Lease => ({
       metadata: { name: 'x', resourceVersion: String(version) },
     });
@@ -141,7 +140,6 @@ describe('an announcement', () => {
 
   it('says nothing of a term that would not fit, and leaves its neighbours alone', () => {
     const announcement = announce();
-    const term = { election: 'controller', identity: 'a_1', acquireTime: '1' };
     announcement.termBegan(term);
     announcement.sessionBegan(session);
     announcement.termBegan({ ...term, identity: 'a'.repeat(2_000), acquireTime: '2' });

@@ -4,6 +4,7 @@ import type { LeaseholdEvent } from '../../src/base/events.ts';
 import { logTo } from '../../src/api/log.ts';
 import { fanOut } from '../../src/api/observers.ts';
 import { openTelemetry } from '../../src/api/open-telemetry.ts';
+import { notingLogger } from './told.ts';
 
 const acquired = {
   type: 'acquired',
@@ -15,21 +16,10 @@ const acquired = {
 } as const satisfies LeaseholdEvent;
 
 it('logTo writes one structured line per event, with the fence as text', () => {
-  const lines: unknown[][] = [];
-  const write =
-    (level: string) =>
-    (fields: object, message: string): void => {
-      lines.push([level, fields, message]);
-    };
-  const logger = {
-    debug: write('debug'),
-    info: write('info'),
-    warn: write('warn'),
-    error: write('error'),
-  };
+  const { logger, lines } = notingLogger();
   logTo(logger)(acquired);
   logTo(logger)({ type: 'lost', lock: 'invoices', attempt: '1f9a3c21-1', reason: 'its end' });
-  expect(lines).toEqual([
+  expect(lines.map(({ level, fields, message }) => [level, fields, message])).toEqual([
     ['debug', { ...acquired, fence: String(2n ** 60n) }, 'acquired lock invoices'],
     ['error', expect.objectContaining({ type: 'lost' }), 'lost lock invoices: its end'],
   ]);

@@ -1,38 +1,33 @@
-import { describe, expect, it, vi } from 'vitest';
+import { afterEach, describe, expect, it, vi } from 'vitest';
 import { TestCluster, type TestProcess } from '../../src/testing/index.ts';
+import { processWarnings } from './told.ts';
+
+afterEach(() => void vi.useRealTimers());
 
 describe('a test cluster', () => {
   it('goes on where a test has replaced the timers of Node', async () => {
     vi.useFakeTimers();
-    try {
-      await using cluster = new TestCluster();
-      const [first, second] = [cluster.process('first'), cluster.process('second')];
-      await first.leasehold.lock('invoices').acquire();
-      first.crash();
-      await cluster.settled(second.leasehold.lock('invoices').acquire());
-    } finally {
-      vi.useRealTimers();
-    }
+    await using cluster = new TestCluster();
+    const [first, second] = [cluster.process('first'), cluster.process('second')];
+    await first.leasehold.lock('invoices').acquire();
+    first.crash();
+    await cluster.settled(second.leasehold.lock('invoices').acquire());
   });
 
   it('hands a lock over at once where a test has replaced the queue of microtasks, too', async () => {
     vi.useFakeTimers({ toFake: ['queueMicrotask', 'setTimeout', 'setImmediate'] });
-    try {
-      await using cluster = new TestCluster();
-      const [first, second] = [cluster.process('first'), cluster.process('second')];
-      const held = await first.leasehold.lock('invoices').acquire();
-      void second.leasehold.lock('invoices').acquire();
-      await cluster.advance(0);
-      await held.release();
-      await cluster.advance(0);
-      expect(second.events.map(({ type }) => type)).toContain('acquired');
-    } finally {
-      vi.useRealTimers();
-    }
+    await using cluster = new TestCluster();
+    const [first, second] = [cluster.process('first'), cluster.process('second')];
+    const held = await first.leasehold.lock('invoices').acquire();
+    void second.leasehold.lock('invoices').acquire();
+    await cluster.advance(0);
+    await held.release();
+    await cluster.advance(0);
+    expect(second.events.map(({ type }) => type)).toContain('acquired');
   });
 
   it('lets nothing fail that is observed by what throws', async () => {
-    const warned = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
+    const warnings = processWarnings();
     await using cluster = new TestCluster();
     const { leasehold } = cluster.process('first', {
       onEvent: () => {
@@ -40,8 +35,7 @@ describe('a test cluster', () => {
       },
     });
     await leasehold.lock('invoices').run(() => undefined);
-    expect(warned).toHaveBeenCalledOnce();
-    warned.mockRestore();
+    expect(warnings).toHaveLength(1);
   });
 
   it('names all who hold together, in the order in which they came', async () => {

@@ -1,19 +1,18 @@
-import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { beforeEach, expect, it } from 'vitest';
 import { connect, type Leasehold } from '../../src/index.ts';
 import { TestCluster } from '../../src/testing/index.ts';
+import { processWarnings } from './told.ts';
 
-let warnings: string[] = [];
+let warnings: string[];
+let leasehold: Leasehold;
 
 beforeEach(() => {
-  warnings = [];
-  vi.spyOn(process, 'emitWarning').mockImplementation((text) => void warnings.push(String(text)));
+  warnings = processWarnings();
+  const cluster = new TestCluster();
+  ({ leasehold } = cluster.process('first'));
+  return () => cluster[Symbol.asyncDispose]();
 });
 
-afterEach(() => {
-  vi.restoreAllMocks();
-});
-
-const client = (cluster: TestCluster): Leasehold => cluster.process('first').leasehold;
 const ignored = (what: string, option: string, where: string): string =>
   `leasehold: ${what} has no option ${option}, and ignores it; it is an option of ${where}`;
 
@@ -61,8 +60,6 @@ it.each<[string, string, (client: Leasehold) => unknown, string]>([
 ])(
   '%s warns of the option %s once, and says where it belongs',
   async (what, option, call, where) => {
-    await using cluster = new TestCluster();
-    const leasehold = client(cluster);
     await call(leasehold);
     await call(leasehold);
     expect(warnings).toEqual([ignored(what, option, where)]);
@@ -76,8 +73,6 @@ it('connect() warns of options that nothing has', async () => {
 });
 
 it('nobody is warned of what is known', async () => {
-  await using cluster = new TestCluster();
-  const leasehold = client(cluster);
   const { signal } = new AbortController();
   await leasehold.lock('a', { lockDelay: '1s' }).run(() => undefined, { signal, timeout: '1s' });
   await leasehold.counter('c').add(1, { signal, timeout: Infinity });

@@ -9,6 +9,7 @@ import { describe, expect, expectTypeOf, it } from 'vitest';
 import type { Leasehold, Lock } from '../../src/index.ts';
 import { Redlock } from '../../src/adapters/redlock/index.ts';
 import { TestCluster } from '../../src/testing/index.ts';
+import { failure } from './told.ts';
 
 /** As programs without types write it. */
 type Work = () => unknown;
@@ -42,10 +43,9 @@ it.each(Object.entries(RUNS))(
     cluster.server('orders');
     const { leasehold } = cluster.process('first');
     const refused = run(leasehold, rows).catch((error: unknown) => error);
-    expect(await cluster.settled(refused)).toMatchObject({
-      code: 'INVALID_ARGUMENT',
-      message: expect.stringMatching(/read it inside of the work/) as string,
-    });
+    expect(await cluster.settled(refused)).toEqual(
+      failure('INVALID_ARGUMENT', /read it inside of the work/),
+    );
     for (const name of ['a', 'b', 'permits']) expect(cluster.holders(name)).toEqual([]);
     expect(cluster.holders('a', { server: 'orders' })).toEqual([]);
     expect(cluster.holders('permits', { server: 'orders' })).toEqual([]);

@@ -9,8 +9,7 @@ import { checkNamespace, leaseName, sessionPrefix } from '../../src/formats/leas
 import { validUntil } from '../../src/formats/validity.ts';
 import { electionSettings } from '../../src/election/options.ts';
 import { renewedAtServer } from '../../src/formats/session-lease.ts';
-
-const withCode = (code: string): Error => expect.objectContaining({ code }) as Error;
+import { failure } from './told.ts';
 
 describe('names', () => {
   it.each(['Invoices', 'a_b', '-a', 'a-', 'a..b', '.', ' ', 'ü', 'a'.repeat(254), '../etc', 'a/b'])(
@@ -21,7 +20,7 @@ describe('names', () => {
   );
 
   it.each(['', 'a'.repeat(1_025), 7 as never])('are refused: %j', (name) => {
-    expect(() => leaseName(name)).toThrow(withCode('INVALID_ARGUMENT'));
+    expect(() => leaseName(name)).toThrow(failure('INVALID_ARGUMENT'));
   });
 
   it('of sessions begin with the host', () => {
@@ -33,7 +32,7 @@ describe('names', () => {
   it('of namespaces are DNS labels', () => {
     expect(() => checkNamespace('kube-system')).not.toThrow();
     for (const name of ['', 'a.b', 'A', '-a', 'a'.repeat(64), 'a/b', '..']) {
-      expect(() => checkNamespace(name)).toThrow(withCode('INVALID_ARGUMENT'));
+      expect(() => checkNamespace(name)).toThrow(failure('INVALID_ARGUMENT'));
     }
   });
 });
@@ -68,7 +67,7 @@ describe('durations', () => {
     '-1s',
     ' 1s',
   ])('%j is refused', (duration) => {
-    expect(() => milliseconds(duration, 'timeout')).toThrow(withCode('INVALID_ARGUMENT'));
+    expect(() => milliseconds(duration, 'timeout')).toThrow(failure('INVALID_ARGUMENT'));
   });
 
   it('without end are those of a wait alone', () => {
@@ -83,7 +82,7 @@ describe('durations', () => {
   it('of a ttl are whole seconds from 2 to an hour', () => {
     expect(ttlSeconds('15s', 'ttl')).toBe(15);
     for (const bad of ['1s', '2500ms', '61m', 0, 1_999]) {
-      expect(() => ttlSeconds(bad, 'ttl')).toThrow(withCode('INVALID_ARGUMENT'));
+      expect(() => ttlSeconds(bad, 'ttl')).toThrow(failure('INVALID_ARGUMENT'));
     }
   });
 
@@ -105,7 +104,7 @@ describe('durations', () => {
       { renewDeadline: '2.4s', retryPeriod: '2s' },
       { retryPeriod: 0 },
     ]) {
-      expect(() => electionSettings(unsafe, 'me')).toThrow(withCode('UNSAFE_CONFIGURATION'));
+      expect(() => electionSettings(unsafe, 'me')).toThrow(failure('UNSAFE_CONFIGURATION'));
     }
   });
 });

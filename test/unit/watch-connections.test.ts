@@ -1,16 +1,12 @@
-import { beforeAll, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import type { ClusterAccess } from '../../src/cluster/sockets.ts';
 import type { Transport } from '../../src/cluster/transport.ts';
 import type { WatchStream } from '../../src/cluster/watch-stream.ts';
-import { createAuthority, type KeyPair } from '../cluster/certificates.ts';
+import { createAuthority } from '../cluster/certificates.ts';
 import { transportTo } from './local-server.ts';
 import { FIRST_EVENT, openWatch, startServer } from './named-server.ts';
 
-let authority: KeyPair;
-
-beforeAll(async () => {
-  authority = await createAuthority();
-});
+const authority = await createAuthority();
 
 /** A client of a server with so many streams on a connection of HTTP/2; see {@link startServer}. */
 async function serve(
