@@ -1,11 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { isLeaseholdError } from '../../src/base/errors.ts';
 import type { Held } from '../../src/lock/held.ts';
-import { rejection, sleep } from './world/helpers.ts';
+import { MINUTE, rejection, sleep } from './world/helpers.ts';
+import { locked } from './world/locked.ts';
 import { World } from './world/world.ts';
-
-/** A minute of work that ignores its signal. */
-const MINUTE = 60_000;
 
 describe('a hold with atMost', () => {
   it('ends in time, and the lock goes to the next process while the work continues', async () => {
@@ -38,8 +36,7 @@ describe('a hold with atMost', () => {
   });
 
   it('is over for a process that was stopped, before its timer runs', async () => {
-    const { time, a } = new World();
-    const held = await time.settled(a.acquire('x', { atMost: 1_000 }));
+    const { time, a, held } = await locked({ atMost: 1_000 });
     const seen: boolean[] = [];
     a.host.schedule(900, () => {
       // The event loop stands still.
@@ -51,8 +48,7 @@ describe('a hold with atMost', () => {
   });
 
   it('goes to the next caller of the same process', async () => {
-    const { time, a } = new World();
-    const first = await time.settled(a.acquire('x', { atMost: 1_000 }));
+    const { time, a, held: first } = await locked({ atMost: 1_000 });
     const second = await time.settled(a.acquire('x'), 1_500);
     expect([first.valid, second.valid]).toEqual([false, true]);
     expect(second.fence).toBeGreaterThan(first.fence);
@@ -78,8 +74,7 @@ describe('a hold with atMost', () => {
   });
 
   it('keeps its end after a downgrade', async () => {
-    const { time, a } = new World();
-    const writing = await time.settled(a.acquire('x', { atMost: 2_000 }));
+    const { time, a, held: writing } = await locked({ atMost: 2_000 });
     await time.advance(1_000);
     const reading = await time.settled(a.downgrade('x', writing));
     expect(reading.valid).toBe(true);

@@ -1,18 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import type { Barrier } from '../../src/state/barrier.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
-import { FAULTS, FORBIDDEN, endOf, on, rejection, sessionOf } from './world/helpers.ts';
+import { FAULTS, FORBIDDEN, TTL, endOf, on, rejection, sessionOf } from './world/helpers.ts';
 import { SupervisedWorld } from './world/supervised.ts';
 import { World } from './world/world.ts';
 
 const NAME = 'phase';
-const TTL = 15_000;
 const phase = (process: VirtualProcess, parties = 3): Barrier =>
   process.shared.barrier(NAME, { parties });
-
-function three(world: World): [VirtualProcess, VirtualProcess, VirtualProcess] {
-  return [world.process('a'), world.process('b'), world.process('c')];
-}
 
 function arrived(world: World): number {
   const annotations = world.store.peek(NAME)?.metadata.annotations ?? {};
@@ -26,8 +21,8 @@ function fates(arriving: readonly Promise<void>[]): Promise<string[]> {
 
 describe('a barrier', () => {
   it('lets nobody pass before all have arrived, generation after generation', async () => {
-    const { world, time } = new World();
-    const processes = three(world);
+    const { world, time, a, b, c } = new World();
+    const processes = [a, b, c];
     const reached = [0, 0, 0];
     const work = processes.map(async (process, index) => {
       for (let generation = 1; generation <= 5; generation += 1) {
@@ -335,8 +330,8 @@ describe('an answer that is lost', () => {
     const what = JSON.stringify(fault);
     it(`of an arrival: it arrives once: ${what}`, async () => {
       for (const victim of ['a', 'b', 'c']) {
-        const { world, time } = new World();
-        const processes = three(world);
+        const { world, time, a, b, c } = new World();
+        const processes = [a, b, c];
         for (let generation = 0; generation < 2; generation += 1) {
           world.injectOnce(on(victim, 'replace', NAME), fault);
           const two = processes.filter(({ name }) => name !== victim);

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
+import { firstAbort } from '../../src/base/abort.ts';
 import { HOLDER_PREFIX } from '../../src/formats/record.ts';
 import type { Held } from '../../src/lock/held.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
-import { must, rejection, on, sessionOf } from './world/helpers.ts';
+import { FAILS, TTL, must, rejection, on, sessionOf } from './world/helpers.ts';
 import { contended, locked } from './world/locked.ts';
 import { World } from './world/world.ts';
 
-const TTL = 15_000;
 const HOUR = 3_600_000;
 /** Its session goes on although nobody needs it. */
 const RESTLESS = { restAfter: Infinity };
@@ -54,13 +54,11 @@ describe('by hand', () => {
   });
 
   it('a lock that is deleted under its waiters goes to the first that finds it', async () => {
-    const { world, time, a, b, c } = new World();
-    await time.settled(a.acquire('x'));
+    const { world, time, b, c } = await locked();
     const waiting = [b.acquire('x'), c.acquire('x')];
     await time.advance(2_000);
     world.store.removeByHand('x');
-    const first = await time.settled(Promise.race(waiting), 1_000);
-    await time.settled(first.release());
+    await world.passOn(Promise.race(waiting), 1_000);
     await time.settled(Promise.all(waiting), 2_000);
   });
 
@@ -91,9 +89,7 @@ describe('by hand', () => {
     const { name } = sessionOf(world, 'a').metadata;
     world.store.editByHand(name, {}, { leaseDurationSeconds: 1 });
     // Before it can write the right one again.
-    a.host.pause();
-    await time.advance(TTL / 2);
-    a.host.resume();
+    await world.standstill(a, TTL / 2);
     expect(held.valid).toBe(true);
     expect(world.queue('x')).toHaveLength(1);
     await time.settled(held.release());
@@ -132,9 +128,9 @@ describe('by hand', () => {
     },
   );
 
-  /** As it is when etcd gives out a version again: `a` has renewed over a revocation that `b` has seen. */
-  async function revived(world: World): Promise<[VirtualProcess, VirtualProcess]> {
-    const { time, store } = world;
+  /** As it is when etcd gives out a version again: an hour ago `a` has renewed over a revocation that `b` has seen. */
+  async function revived(): Promise<World> {
+    const { world, time, store } = new World();
     const [a, b] = [world.process('a', RESTLESS), world.process('b', RESTLESS)];
     const first = await time.settled(a.acquire('x'));
     const waiting = b.acquire('x');
@@ -146,37 +142,33 @@ describe('by hand', () => {
     const taken = await time.settled(waiting, 1_000);
     expect(first.valid).toBe(false);
     await time.settled(taken.release());
-    return [a, b];
+    await time.advance(HOUR);
+    return world;
   }
 
   it('a session that lives again after its revocation is left what it has, after an hour', async () => {
-    const { world, time } = new World();
-    const [a, b] = await revived(world);
-    await time.advance(HOUR);
+    const { world, time, a, b } = await revived();
     const again = await time.settled(a.acquire('x'));
     const next = b.acquire('x');
     await time.advance(3 * TTL);
     expect(again.valid).toBe(true);
     await time.settled(again.release());
     // Once it has died it is found dead as any other.
-    const last = await time.settled(next);
-    await time.settled(last.release());
+    await world.passOn(next);
     await time.settled(a.acquire('x'));
     a.crash();
     await time.settled(b.acquire('x'), TTL + 3_000);
   });
 
   it('it runs its job alone then, and is a party of barriers', async () => {
-    const { world, time } = new World();
-    const [a, b] = await revived(world);
-    await time.advance(HOUR);
+    const { time, a, b } = await revived();
     const runs: string[] = [];
     const job = (process: VirtualProcess): void => {
       const { name, schedules } = process;
       const every = schedules.job('report', { every: '1m', atMost: '10m' });
       void every.run(({ signal }) => {
         runs.push(name);
-        return new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve()));
+        return firstAbort(signal);
       });
     };
     job(a);
@@ -190,30 +182,24 @@ describe('by hand', () => {
   });
 
   it('whether a dead one lives again is asked later and later, while that cannot be read', async () => {
-    const { world, time } = new World();
-    const [a, b] = await revived(world);
-    await time.advance(HOUR);
+    const { world, time, a, b } = await revived();
     await time.settled(a.acquire('x'));
     const session = sessionOf(world, 'a').metadata.name;
     const heal = world.injectEach(
       (request) => (['get', 'replace'] as const).some((verb) => on('b', verb, session)(request)),
-      { kind: 'fail', status: 500, done: false },
+      FAILS,
     );
     const waiting = b.acquire('x');
     a.crash();
     await time.advance(TTL);
-    const before = world.requests.length;
-    await time.advance(10_000);
-    const tries = world.requests.slice(before).filter(on('b', 'replace', session));
+    const tries = (await world.sentWithin(10_000)).filter(on('b', 'replace', session));
     expect(tries.length).toBeLessThan(10);
     heal();
     await time.settled(waiting, TTL);
   });
 
   it('an entry that its holder cannot read any more is taken out by its release', async () => {
-    const { world, time, store } = new World();
-    const [a, b] = [world.process('a'), world.process('b')];
-    const held = await time.settled(a.acquire('x'));
+    const { time, store, b, held } = await locked();
     const [holder = ''] = Object.keys(must(store.peek('x')).metadata.annotations ?? {});
     store.editByHand('x', { annotations: { [holder]: 'v=1  edited' } });
     await time.advance(100);
@@ -225,9 +211,7 @@ describe('by hand', () => {
   it('an entry that is brought back is asked about behind others of which nobody asks', async () => {
     const { world, time } = new World();
     const processes = ['a', 'b', 'c', 'd'].map((name) => world.process(name, RESTLESS));
-    const [a] = processes;
-    if (!a) throw new Error('nobody');
-    const held = await time.settled(a.acquire('x'));
+    const held = await time.settled(world.a.acquire('x'));
     const waits = processes.slice(1).map(async (process) => (await process.acquire('x')).release());
     await time.advance(1_000);
     const record = structuredClone(must(world.store.peek('x')));
@@ -264,7 +248,7 @@ describe('by hand', () => {
 
   it('a challenge of an attempt that is still to come does not end that', async () => {
     const { world, time, a, b } = new World();
-    await time.settled((await time.settled(a.acquire('x'))).release());
+    await world.passOn(a.acquire('x'));
     const { name } = sessionOf(world, 'a').metadata;
     const next = `${name.slice('a-'.length)}-2`;
     world.store.editByHand(name, { annotations: { 'leasehold.dev/challenge': next } });
@@ -278,9 +262,8 @@ describe('by hand', () => {
     const { world, time, a } = new World();
     const held = await broughtBack(world);
     await time.advance(10);
-    const startedAt = time.now;
-    const next = await time.settled(a.acquire('x'), 3 * TTL);
-    expect(time.now - startedAt).toBeLessThan(3_000);
+    const { value: next, took } = await world.timed(a.acquire('x'), 3 * TTL);
+    expect(took).toBeLessThan(3_000);
     expect(next.fence).toBeGreaterThan(held.fence);
   });
 

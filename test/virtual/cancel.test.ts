@@ -4,20 +4,18 @@ import { on, rejection, sessionsIn, sleep } from './world/helpers.ts';
 import { locked } from './world/locked.ts';
 import { World } from './world/world.ts';
 
-async function heldAndAwaited(world: World) {
-  const [a, b, c] = [world.process('a'), world.process('b'), world.process('c')];
-  const held = await world.time.settled(a.acquire('x'));
+async function heldAndAwaited() {
+  const { world, time, a, b, c, held } = await locked();
   const stop = new AbortController();
   const waiting = rejection(b.acquire('x', { signal: stop.signal }));
   waiting.catch(() => undefined);
   await world.time.runUntil(() => world.queue('x').length === 1, 1_000);
-  return { a, b, c, held, stop, waiting };
+  return { world, time, a, b, c, held, stop, waiting };
 }
 
 describe('a wait that is given up', () => {
   it('costs one PATCH more, and leaves the queue', async () => {
-    const { world, time } = new World();
-    const { a, b, held, stop, waiting } = await heldAndAwaited(world);
+    const { world, time, a, b, held, stop, waiting } = await heldAndAwaited();
     await time.advance(3_000);
     const before = world.requests.length;
     stop.abort();
@@ -27,13 +25,11 @@ describe('a wait that is given up', () => {
     expect(world.queue('x')).toEqual([]);
     expect(held.valid).toBe(true);
     await time.settled(held.release());
-    await time.settled(Promise.all([a.close(), b.close()]));
-    expect(world.store.names()).toEqual([]);
+    await world.closeAll(a, b);
   });
 
   it('before it has begun never joins the queue', async () => {
-    const { world, time, a, b } = new World();
-    await time.settled(a.acquire('x'));
+    const { world, time, b } = await locked();
     const stop = new AbortController();
     const waiting = rejection(b.acquire('x', { signal: stop.signal }));
     stop.abort();
@@ -44,8 +40,7 @@ describe('a wait that is given up', () => {
 
   it('in every moment of a handoff leaves the lock to others', async () => {
     for (let delay = 0; delay < 8; delay += 0.5) {
-      const { world, time } = new World();
-      const { a, b, c, held, stop, waiting } = await heldAndAwaited(world);
+      const { world, time, a, b, c, held, stop, waiting } = await heldAndAwaited();
       await time.advance(2_000);
       const releasing = held.release();
       await time.advance(delay);
@@ -53,10 +48,8 @@ describe('a wait that is given up', () => {
       const outcome = Promise.race([waiting.catch(() => 'granted'), sleep(world, 500)]);
       await time.settled(Promise.all([outcome, releasing]));
       await time.settled(b.locks.close());
-      const next = await time.settled(c.acquire('x'), 1_000);
-      await time.settled(next.release());
-      await time.settled(Promise.all([a.close(), b.close(), c.close()]));
-      expect(world.store.names()).toEqual([]);
+      await world.passOn(c.acquire('x'), 1_000);
+      await world.closeAll(a, b, c);
     }
   });
 
@@ -90,8 +83,7 @@ describe('a time limit', () => {
     expect(time.now - startedAt).toBeGreaterThanOrEqual(5_000);
     expect(time.now - startedAt).toBeLessThan(5_100);
     await time.settled(held.release());
-    await time.settled(Promise.all([a.close(), b.close()]));
-    expect(world.store.names()).toEqual([]);
+    await world.closeAll(a, b);
   });
 
   it('counts also while the API server is away', async () => {
@@ -106,8 +98,7 @@ describe('a time limit', () => {
   });
 
   it('leaves the queue also if its first PATCH is lost', async () => {
-    const { world, time } = new World();
-    const { stop } = await heldAndAwaited(world);
+    const { world, time, stop } = await heldAndAwaited();
     await time.advance(100);
     world.injectOnce(on('b', 'patch'), { kind: 'unsent' });
     stop.abort();

@@ -22,9 +22,7 @@ describe('waiters of one process', () => {
     // It watches whether others wait, as so many turns in a row call for it.
     const writes = world.requestsOn('x').filter((request) => request !== 'a watch');
     expect(writes).toEqual(['a create', 'a remove']);
-    await time.settled(a.close());
-    expect(world.store.names()).toEqual([]);
-    expect(a.host.timers).toBe(0);
+    await world.closeAll(a);
   });
 
   it('give way to others after 16 turns in a row', async () => {
@@ -48,8 +46,7 @@ describe('waiters of one process', () => {
     await time.settled(Promise.all([...works, other]));
     expect(order.indexOf('b')).toBeGreaterThan(0);
     expect(order.indexOf('b')).toBeLessThanOrEqual(17);
-    await time.settled(Promise.all([a.close(), b.close()]));
-    expect(world.store.names()).toEqual([]);
+    await world.closeAll(a, b);
   });
 
   it('give way also when no more watches may be opened', async () => {
@@ -73,9 +70,9 @@ describe('waiters of one process', () => {
   });
 
   it('have fences below that of whoever comes next, however many turns they take', async () => {
-    const { time, a, b } = new World();
+    const { world, time, a, b } = new World();
     // So that its next grant is two versions later.
-    await time.settled((await time.settled(b.acquire('y'))).release());
+    await world.passOn(b.acquire('y'));
     let last = 0n;
     const work = async (): Promise<void> => {
       for (let turn = 0; turn < 75_000; turn += 1) {
@@ -100,8 +97,7 @@ describe('waiters of one process', () => {
       }
     };
     await time.settled(Promise.all([churn(), churn(), churn()]));
-    await time.settled(a.close());
-    expect(world.store.names()).toEqual([]);
+    await world.closeAll(a);
   });
 
   it('may come at the very moment at which a turn is told to be over', async () => {
@@ -179,8 +175,7 @@ describe('inside of run', () => {
 
 describe('closing', () => {
   it('refuses waiters, releases holds, and leaves no Lease and no timer', async () => {
-    const { world, time, a, b } = new World();
-    await time.settled(a.acquire('x'));
+    const { world, time, a, b } = await locked();
     await time.settled(b.acquire('y'));
     const waiting = rejection(a.acquire('y', { timeout: '1h' }));
     await time.advance(2_000);
@@ -192,8 +187,7 @@ describe('closing', () => {
     const late = rejection(a.acquire('z', { timeout: '1h' }));
     expect(await time.settled(late)).toMatchObject({ code: 'CLOSED' });
     expect(a.host.timers).toBe(0);
-    await time.settled(b.close());
-    expect(world.store.names()).toEqual([]);
+    await world.closeAll(b);
   });
 
   it.each<[string, (process: VirtualProcess) => Promise<unknown>]>([
@@ -202,8 +196,7 @@ describe('closing', () => {
     ['a read', (process) => process.lock('x', { mode: 'shared' }).acquire()],
     ['a permit', (process) => process.locks.semaphore('x', 1).acquire()],
   ])('does not wait for others who hold, right after %s was asked for', async (_, acquire) => {
-    const { world, time, a, b } = new World();
-    await time.settled(a.acquire('x'));
+    const { world, time, b } = await locked();
     const waiting = rejection(acquire(b));
     await time.settled(b.close(), 1_000);
     expect(await time.settled(waiting)).toMatchObject({ code: 'CLOSED' });
@@ -211,8 +204,7 @@ describe('closing', () => {
   });
 
   it('does not wait for a try that may take a ttl', async () => {
-    const { world, time, a, b } = new World();
-    await time.settled(a.acquire('x'));
+    const { world, time, a, b } = await locked();
     a.crash();
     world.store.removeByHand(world.store.names().find((name) => name.startsWith('a-')) ?? '');
     const trying = rejection(b.tryAcquire('x'));

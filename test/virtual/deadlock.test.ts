@@ -4,10 +4,9 @@ import type { Held } from '../../src/lock/held.ts';
 import type { AcquireOptions, Lock } from '../../src/lock/lock.ts';
 import type { Semaphore } from '../../src/lock/semaphore.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
-import { endOf, on, rejection, sessionOf, sleep } from './world/helpers.ts';
+import { TTL, endOf, on, rejection, sessionOf, sleep } from './world/helpers.ts';
 import { World } from './world/world.ts';
 
-const TTL = 15_000;
 const DETECT = { detectDeadlock: true } as const;
 
 type Runner = Pick<Lock, 'run'> | Semaphore;
@@ -35,23 +34,22 @@ function circle(world: World, options: readonly AcquireOptions[]): Promise<strin
   });
 }
 
+const reads = (process: VirtualProcess): Lock => process.lock('x', { mode: 'shared' });
 const warnings = (process: VirtualProcess | undefined) => process?.eventsOf('deadlock') ?? [];
 
 describe('a deadlock', () => {
   it.each([2, 3, 5])('of %i processes ends with one that is refused', async (count) => {
-    const { world, time } = new World();
+    const { world } = new World();
     const ends = circle(world, Array<AcquireOptions>(count).fill(DETECT));
-    const from = time.now;
-    const results = await time.settled(Promise.all(ends), 4 * TTL);
-    expect(time.now - from).toBeLessThan(2 * TTL + 2_000);
+    const { value: results, took } = await world.timed(Promise.all(ends), 4 * TTL);
+    expect(took).toBeLessThan(2 * TTL + 2_000);
     expect(results.filter((end) => end === 'DEADLOCK')).toHaveLength(1);
     expect(results.filter((end) => end === 'done')).toHaveLength(count - 1);
   });
 
   it('is warned of once in each process, and left alone unless somebody wants to be refused', async () => {
-    const { world, time } = new World();
-    const processes = [world.process('a'), world.process('b')] as const;
-    const [a, b] = processes;
+    const { world, time, a, b } = new World();
+    const processes = [a, b];
     const ends = [nested(world, a.lock('x'), a.lock('y')), nested(world, b.lock('y'), b.lock('x'))];
     await time.advance(10 * TTL);
     expect(processes.map((process) => warnings(process).length)).toEqual([1, 1]);
@@ -155,9 +153,7 @@ describe('a deadlock', () => {
   });
 
   it('is found among readers that a writer keeps waiting', async () => {
-    const { world, time } = new World();
-    const [a, b, w] = [world.process('a'), world.process('b'), world.process('w')];
-    const reads = (process: VirtualProcess): Lock => process.lock('x', { mode: 'shared' });
+    const { world, time, a, b, c: w } = new World();
     const ofA = nested(world, reads(a), a.lock('y'), DETECT);
     await time.advance(100);
     const writing = w.lock('x').run(() => sleep(world, 10));
@@ -170,7 +166,6 @@ describe('a deadlock', () => {
 
   it('is none among readers who could all read', async () => {
     const { world, time, a, b, c } = new World();
-    const reads = (process: VirtualProcess): Lock => process.lock('x', { mode: 'shared' });
     const writing = c.lock('x').run(() => sleep(world, 5 * TTL));
     await time.advance(100);
     const ends = [
@@ -249,7 +244,7 @@ describe('a deadlock', () => {
     expect(waiting).toHaveLength(2);
     expect(world.requests.filter(on('a', 'get', session))).toEqual([]);
     await time.settled(y.release());
-    for (const held of waiting) await time.settled((await time.settled(held)).release());
+    for (const held of waiting) await world.passOn(held);
   });
 
   it('costs nothing while nothing is held, and little else', async () => {

@@ -1,11 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { FORBIDDEN, on, rejection, sessionOf, sessionsIn } from './world/helpers.ts';
-import { locked } from './world/locked.ts';
+import { FORBIDDEN, TTL, on, rejection, sessionOf, sessionsIn } from './world/helpers.ts';
+import { contended, locked } from './world/locked.ts';
 import { editInLoop } from '../sim/life/edit-loop.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
 import { World } from './world/world.ts';
-
-const TTL = 15_000;
 
 function many(world: World, prefix: string, count: number): VirtualProcess[] {
   return Array.from({ length: count }, (_, index) => world.process(`${prefix}${String(index)}`));
@@ -24,10 +22,9 @@ async function crashedHolder(): Promise<World> {
 describe('a dead holder', () => {
   it('is recovered by one waiter within a ttl and a little', async () => {
     const { world, time, b } = await crashedHolder();
-    const startedAt = time.now;
-    const held = await time.settled(b.acquire('x'));
-    expect(time.now - startedAt).toBeGreaterThan(TTL - 5_000 - 100);
-    expect(time.now - startedAt).toBeLessThan(TTL + 3_000);
+    const { value: held, took } = await world.timed(b.acquire('x'));
+    expect(took).toBeGreaterThan(TTL - 5_000 - 100);
+    expect(took).toBeLessThan(TTL + 3_000);
     expect(b.eventsOf('session-revoked')).toHaveLength(1);
     await time.settled(held.release());
     // The revoked session is buried a ttl later.
@@ -59,9 +56,8 @@ describe('a dead holder', () => {
     }
     await time.advance(3_000);
     for (const process of [dead, ...waiters]) process.crash();
-    const startedAt = time.now;
-    const held = await time.settled(world.process('b').acquire('x'));
-    expect(time.now - startedAt).toBeLessThan(2 * TTL + 15_000);
+    const { value: held, took } = await world.timed(world.process('b').acquire('x'));
+    expect(took).toBeLessThan(2 * TTL + 15_000);
     expect(held.valid).toBe(true);
   });
 
@@ -78,11 +74,10 @@ describe('a dead holder', () => {
   );
 
   it('is not kept alive by people who label its session', async () => {
-    const { world, time } = await crashedHolder();
+    const { world } = await crashedHolder();
     editInLoop(world, sessionOf(world, 'dead').metadata.name, () => 300);
-    const startedAt = time.now;
-    await time.settled(world.process('b').acquire('x'));
-    expect(time.now - startedAt).toBeLessThan(TTL + 4_000);
+    const { took } = await world.timed(world.process('b').acquire('x'));
+    expect(took).toBeLessThan(TTL + 4_000);
   });
 
   it('is found dead by short waits that add up', async () => {
@@ -136,23 +131,20 @@ describe('tryAcquire', () => {
   });
 
   it('recovers a lock that was abandoned two ttl ago in a ttl', async () => {
-    const { world, time, b } = await crashedHolder();
+    const { world, time, b, c } = await crashedHolder();
     const early = await time.settled(b.tryAcquire('x'));
     expect(early).toBeUndefined();
     await time.advance(2 * TTL + 2_000);
-    const c = world.process('c');
-    const startedAt = time.now;
-    const held = await time.settled(c.tryAcquire('x'));
+    const { value: held, took } = await world.timed(c.tryAcquire('x'));
     expect(held?.valid).toBe(true);
-    expect(time.now - startedAt).toBeLessThan(TTL * 1.1);
-    expect(time.now - startedAt).toBeGreaterThanOrEqual(TTL);
+    expect(took).toBeLessThan(TTL * 1.1);
+    expect(took).toBeGreaterThanOrEqual(TTL);
   });
 
   it('spares a holder that renews late, though the clock of an API server is far ahead', async () => {
-    const { world, time, a, held } = await locked();
+    const { world, time, a, held, b } = await locked();
     await time.advance(TTL / 3 + 100);
     const [, ahead] = world.controlPlane.servers;
-    const b = world.process('b');
     if (ahead) {
       ahead.skew = 10 * TTL;
       b.requests.network.server = ahead;
@@ -178,10 +170,9 @@ describe('tryAcquire', () => {
   });
 
   it('stops when its signal aborts', async () => {
-    const { world, time } = await crashedHolder();
+    const { world, time, b } = await crashedHolder();
     world.store.removeByHand(sessionOf(world, 'dead').metadata.name);
     const stop = new AbortController();
-    const b = world.process('b');
     const trying = rejection(b.tryAcquire('x', { signal: stop.signal }));
     await time.advance(1_000);
     stop.abort();
@@ -193,10 +184,7 @@ describe('tryAcquire', () => {
 
 describe('a session that is missing', () => {
   it('is dead only when a read has found it so', async () => {
-    const { world, time, a, b } = new World();
-    await time.settled(a.acquire('x'));
-    const waiting = b.acquire('x');
-    await time.advance(1_000);
+    const { world, time, a, waiting } = await contended(1_000);
     const { name } = sessionOf(world, 'a').metadata;
     const stop = world.injectEach(on('b', 'get', name), { kind: 'lose-request', after: 30 });
     // Its watch tells b; that could be the event of another Lease, too.

@@ -2,13 +2,12 @@ import { describe, expect, it } from 'vitest';
 import { firstAbort } from '../../src/base/abort.ts';
 import { Claim } from '../../src/cli/sidecar/claim.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
-import { deleteSessions, on, rejection, sleep } from './world/helpers.ts';
+import { FAILS, TTL, deleteSessions, on, rejection, sleep } from './world/helpers.ts';
 import { contended, locked } from './world/locked.ts';
 import { SupervisedWorld } from './world/supervised.ts';
-import { LOCK, SERVICE, acquire, serve } from './world/lock-servers.ts';
+import { LOCK, SERVICE, ServerWorld, acquire } from './world/lock-servers.ts';
 import { World } from './world/world.ts';
 
-const TTL = 15_000;
 /** From a deletion until the next renewal finds it. */
 const UNNOTICED_MS = TTL / 3;
 
@@ -22,7 +21,7 @@ describe('a process whose session was deleted', () => {
         mode === 'permit' ? locks.semaphore('x', 1) : locks.lock('x', { mode });
       const working = locks(a)
         .run(async ({ signal }) => {
-          await new Promise((resolve) => signal.addEventListener('abort', resolve));
+          await firstAbort(signal);
           await sleep(world, 3_000);
           endedAt = time.now;
         })
@@ -41,11 +40,7 @@ describe('a process whose session was deleted', () => {
 
   it('goes on with a release that was under way', async () => {
     const { world, time, a, held, waiting } = await contended(100);
-    const heal = world.injectEach(on('a', 'replace', 'x'), {
-      kind: 'fail',
-      status: 500,
-      done: false,
-    });
+    const heal = world.injectEach(on('a', 'replace', 'x'), FAILS);
     const releasing = held.release();
     deleteSessions(world, a);
     await time.advance(UNNOTICED_MS);
@@ -56,7 +51,7 @@ describe('a process whose session was deleted', () => {
 
   it('does not try to release its lock for ever', async () => {
     const { world, time, a, held } = await locked();
-    world.injectEach(on('a', 'remove', 'x'), { kind: 'fail', status: 500, done: false });
+    world.injectEach(on('a', 'remove', 'x'), FAILS);
     const releasing = held.release();
     deleteSessions(world, a);
     await time.settled(Promise.all([releasing, a.close()]), TTL);
@@ -71,7 +66,7 @@ describe('a process whose session was deleted', () => {
     await time.advance(UNNOTICED_MS);
     expect(world.queue('x')).toHaveLength(2);
     await time.settled(held.release());
-    await time.settled((await time.settled(third, 100)).release());
+    await world.passOn(third, 100);
     await time.settled(second, 100);
   });
 
@@ -108,10 +103,7 @@ describe('a process whose session was deleted', () => {
   });
 
   it('leaves what it has not released to its supervisor', async () => {
-    const { world, time, a, b } = new SupervisedWorld();
-    await time.settled(a.acquire('x'));
-    const waiting = b.acquire('x');
-    await time.advance(100);
+    const { world, time, a, waiting } = await contended(100, { world: new SupervisedWorld() });
     deleteSessions(world, a);
     await time.advance(UNNOTICED_MS);
     await time.settled(a.close());
@@ -120,8 +112,8 @@ describe('a process whose session was deleted', () => {
   });
 
   it('keeps a lock of a server for as long as a program relies on what its sidecar has said', async () => {
-    const { world, time, a, b } = new World();
-    serve(world, 'server');
+    const { world, time, a, b } = new ServerWorld();
+    world.serve('server');
     const acquireIt = (signal: AbortSignal) => a.server(SERVICE).lock(LOCK).acquire({ signal });
     const { signal } = new AbortController();
     const claim = new Claim({ lock: LOCK, mode: 'write', acquire: acquireIt }, a.host, signal);

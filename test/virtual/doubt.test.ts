@@ -1,13 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import type { Fault } from '../sim/world/network.ts';
-import { FAULTS, on, rejection, sessionOf, sessionsIn } from './world/helpers.ts';
+import { FAULTS, endOf, on, rejection, sessionOf, sessionsIn } from './world/helpers.ts';
 import { contended, locked } from './world/locked.ts';
 import { World } from './world/world.ts';
 
 describe('an answer that is lost', () => {
   it('of the CREATE of a session: one that is revoked before it is found is not begun', async () => {
-    const { world, time, store } = new World();
-    const [a, b] = [world.process('a'), world.process('b')];
+    const { world, time, store, a, b } = new World();
     world.injectOnce(on('a', 'create'), { kind: 'lose-answer', after: 2_000 });
     const acquiring = a.acquire('x');
     await time.runUntil(() => sessionsIn(world).length === 1, 1_000);
@@ -47,8 +45,7 @@ describe('an answer that is lost', () => {
       expect(held.valid).toBe(true);
       expect(world.holders('x')).toHaveLength(1);
       await time.settled(held.release());
-      const next = await time.settled(waiting, 1_000);
-      await time.settled(next.release());
+      await world.passOn(waiting, 1_000);
       expect(world.store.peek('x')).toBeUndefined();
     });
 
@@ -59,8 +56,7 @@ describe('an answer that is lost', () => {
       await time.advance(15_000);
       expect(world.queue('x')).toHaveLength(1);
       await time.settled(held.release());
-      const next = await time.settled(waiting, 1_000);
-      await time.settled(next.release());
+      await world.passOn(waiting, 1_000);
       expect(world.store.peek('x')).toBeUndefined();
     });
 
@@ -74,8 +70,7 @@ describe('an answer that is lost', () => {
       world.injectOnce(on('b', 'remove', 'x'), fault);
       await time.settled(next.release(), 15_000);
       expect(world.store.peek('x')).toBeUndefined();
-      await time.settled(Promise.all([a.close(), b.close()]));
-      expect(world.store.names()).toEqual([]);
+      await world.closeAll(a, b);
     });
 
     it(`of a renewal: ${what}`, async () => {
@@ -92,7 +87,8 @@ describe('a CREATE that lands after its attempt was given up', () => {
   it('is disowned in public, and dropped by the others', async () => {
     const { world, time, a, b } = new World();
     world.injectOnce(on('a', 'create', 'x'), { kind: 'late', after: 20, lands: 10_000 });
-    world.inject(on0('a', 'create', 'x'));
+    // Later CREATEs of the lock do not get through.
+    world.injectEach(on('a', 'create', 'x'), { kind: 'unsent' });
     const waiting = rejection(a.acquire('x', { timeout: '500ms' }));
     expect(await time.settled(waiting)).toMatchObject({ code: 'TIMEOUT' });
     await time.advance(1_000);
@@ -103,8 +99,7 @@ describe('a CREATE that lands after its attempt was given up', () => {
 
     await time.advance(10_000);
     expect(world.holders('x')).toEqual(voided);
-    const held = await time.settled(b.acquire('x'), 5_000);
-    await time.settled(held.release());
+    await world.passOn(b.acquire('x'), 5_000);
     expect(world.store.peek('x')).toBeUndefined();
     await time.settled(Promise.all([a.close(), b.close()]));
     // A session with a void attempt is blanked rather than deleted.
@@ -116,7 +111,7 @@ describe('a CREATE that lands after its attempt was given up', () => {
     for (const way of ['acquire', 'tryAcquire'] as const) {
       const { world, time, a } = new World();
       world.injectOnce(on('a', 'create', 'x'), { kind: 'late', after: 20, lands: 5_000 });
-      const stop = world.inject(on0('a', 'create', 'x'));
+      const stop = world.injectEach(on('a', 'create', 'x'), { kind: 'unsent' });
       await time.settled(rejection(a.acquire('x', { timeout: '500ms' })));
       stop();
       await time.advance(6_000);
@@ -151,12 +146,7 @@ describe('a session with too many void attempts', () => {
       after: 1,
     });
     for (let turn = 0; turn < 256; turn += 1) {
-      await time.settled(
-        a
-          .lock('x')
-          .tryAcquire()
-          .catch(() => undefined),
-      );
+      await time.settled(endOf(a.lock('x').tryAcquire()));
       // Who tries again at once is taken for a loop.
       await time.advance(40);
     }
@@ -186,10 +176,3 @@ describe('a session with too many void attempts', () => {
     expect(held.valid).toBe(true);
   });
 });
-
-/** Later CREATEs of the lock do not get through. */
-function on0(process: string, verb: 'create', name: string) {
-  const matches = on(process, verb, name);
-  return (request: Parameters<typeof matches>[0]): Fault | undefined =>
-    matches(request) ? { kind: 'unsent' } : undefined;
-}

@@ -3,13 +3,10 @@ import { firstAbort } from '../../src/base/abort.ts';
 import type { Leadership } from '../../src/election/term.ts';
 import { editInLoop } from '../sim/life/edit-loop.ts';
 import { notesOf } from '../unit/notes-of.ts';
-import { candidate, led, leaseOf } from './world/candidates.ts';
+import { candidate, contested, led, leaseOf, unled } from './world/candidates.ts';
 import { guardSays, on, rejection } from './world/helpers.ts';
+import { LEASE_DURATION, RENEW_DEADLINE, RETRY_PERIOD } from './world/times.ts';
 import { World } from './world/world.ts';
-
-const LEASE_DURATION = 15_000;
-const RENEW_DEADLINE = 10_000;
-const RETRY_PERIOD = 2_000;
 
 describe('an election', () => {
   it('without a leader is won by one CREATE, as client-go writes it', async () => {
@@ -35,9 +32,7 @@ describe('an election', () => {
   });
 
   it('whose leader is dead is taken over after the lease duration, and not before', async () => {
-    const { world, time, a, b, term } = await led();
-    const waiting = b.lead();
-    await time.advance(60_000);
+    const { world, time, a, term, waiting } = await contested(60_000);
     a.process.crash();
     const crashedAt = time.now;
     const next = await time.settled(waiting, 60_000);
@@ -49,9 +44,7 @@ describe('an election', () => {
   });
 
   it('is handed over within milliseconds by a resignation', async () => {
-    const { world, time, b, term } = await led();
-    const waiting = b.lead();
-    await time.advance(5_000);
+    const { world, time, term, waiting } = await contested(5_000);
     const resignedAt = time.now;
     const resigning = term.resign();
     expect(term.valid).toBe(false);
@@ -63,9 +56,7 @@ describe('an election', () => {
   });
 
   it('is given up over another connection if the one that there was is dead', async () => {
-    const { time, a, b, term } = await led();
-    const waiting = b.lead();
-    await time.advance(5_000);
+    const { time, a, term, waiting } = await contested(5_000);
     a.process.host.cut = true;
     const resigning = term.resign();
     await time.advance(100);
@@ -121,22 +112,18 @@ describe('an election', () => {
   });
 
   it('stands an outage that is shorter than the renew deadline', async () => {
-    const { time, a, b, term } = await led();
+    const { world, time, a, b, term } = await led();
     void b.lead();
-    for (let outage = 0; outage < 5; outage += 1) {
+    for (let round = 0; round < 5; round += 1) {
       await time.advance(20_000);
-      a.process.host.cut = true;
-      await time.advance(RENEW_DEADLINE - RETRY_PERIOD - 1_500);
-      a.process.host.cut = false;
+      await world.outage(a.process, RENEW_DEADLINE - RETRY_PERIOD - 1_500);
     }
     await time.advance(20_000);
     expect(term.valid).toBe(true);
   });
 
   it('is lost at the renew deadline by the own clock, before anybody takes over', async () => {
-    const { time, a, b, term } = await led();
-    const waiting = b.lead();
-    await time.advance(30_000);
+    const { time, a, term, waiting } = await contested(30_000);
     a.process.host.cut = true;
     const cutAt = time.now;
     await time.settled(firstAbort(term.signal));
@@ -166,14 +153,10 @@ describe('an election', () => {
   });
 
   it('waits for its own lease duration although somebody shortens that of the leader', async () => {
-    const { world, time, a, b, term } = await led();
-    void b.lead();
-    await time.advance(5_000);
+    const { world, a, term } = await contested(5_000);
     world.store.editByHand('controller', {}, { leaseDurationSeconds: 1 });
     // Before it can write the right one again.
-    a.process.host.pause();
-    await time.advance(6_000);
-    a.process.host.resume();
+    await world.standstill(a.process, 6_000);
     expect(term.valid).toBe(true);
     expect(leaseOf(world).spec?.holderIdentity).toBe('a_1');
   });
@@ -214,9 +197,9 @@ describe('an election', () => {
   });
 
   it('knows its own writes again whose answers were lost', async () => {
-    const { world, time } = new World();
-    world.injectOnce(on('a', 'create'), { kind: 'lose-answer', after: 50 });
-    const { a, b, term } = await led(world);
+    const given = new World();
+    given.injectOnce(on('a', 'create'), { kind: 'lose-answer', after: 50 });
+    const { world, time, a, b, term } = await led(given);
     expect(world.requests.filter(on('a', 'create'))).toHaveLength(1);
     const waiting = b.lead();
     await time.advance(1_000);
@@ -230,18 +213,14 @@ describe('an election', () => {
   });
 
   it('is led soon by who has won it on a connection that died before the answer', async () => {
-    const { world, time, b, term } = await led();
-    const winning = b.lead();
-    await time.advance(1_000);
+    const { world, time, term, waiting: winning } = await contested(1_000);
     world.injectOnce(on('b', 'replace'), { kind: 'lose-answer' });
     await time.settled(term.resign());
     await time.settled(winning, RENEW_DEADLINE / 2 + 500);
   });
 
   it('is led for the renew deadline from the write that won it, however late that is found', async () => {
-    const { world, time, b, term } = await led();
-    const winning = b.lead();
-    await time.advance(1_000);
+    const { world, time, b, term, waiting: winning } = await contested(1_000);
     let sentAt = 0;
     world.injectOnce(on('b', 'replace'), { kind: 'lose-answer', after: 3_000 }, () => {
       sentAt = time.now;
@@ -255,8 +234,7 @@ describe('an election', () => {
   });
 
   it('that was won by a write whose answer was lost is given back by who has given up meanwhile', async () => {
-    const { world, time } = new World();
-    const [a, b] = [candidate(world, 'a'), candidate(world, 'b')];
+    const { world, time, a, b } = unled();
     world.injectOnce(on('a', 'create'), { kind: 'lose-answer', after: 2_000 });
     const campaign = rejection(a.lead());
     await time.advance(1_000);
@@ -267,8 +245,7 @@ describe('an election', () => {
   });
 
   it('is given back for every campaign that was given up before its client is closed', async () => {
-    const { world, time } = new World();
-    const a = candidate(world, 'a');
+    const { world, time, a } = unled();
     world.injectOnce(on('a', 'create'), { kind: 'slow', there: 3_000, back: 1 });
     const stop = new AbortController();
     const campaign = rejection(a.election.acquire({ signal: stop.signal }));
@@ -321,9 +298,8 @@ describe('an election', () => {
   it.each(['state', 'lock', 'session'])(
     'does not take a %s of the same name, free or expired as it looks',
     async (role) => {
-      const { world, time } = new World();
       const labels = { 'leasehold.dev/role': role };
-      const a = candidate(world, 'a');
+      const { world, time, a } = unled();
       for (const holderIdentity of ['', 'somebody']) {
         const spec = { holderIdentity, leaseDurationSeconds: 1, leaseTransitions: 0 };
         world.store.create({ metadata: { name: 'controller', labels }, spec });
@@ -355,12 +331,8 @@ describe('an election', () => {
   });
 
   it('is won by a candidate that stood still only if the leader is dead', async () => {
-    const { time, b, term } = await led();
-    void b.lead();
-    await time.advance(10_000);
-    b.process.host.pause();
-    await time.advance(60_000);
-    b.process.host.resume();
+    const { world, time, b, term } = await contested(10_000);
+    await world.standstill(b.process, 60_000);
     await time.advance(60_000);
     expect(term.valid).toBe(true);
     expect(b.election.leadership).toBeUndefined();

@@ -2,12 +2,12 @@ import { describe, expect, it } from 'vitest';
 import type { Election } from '../../src/election/election.ts';
 import type { Leadership } from '../../src/election/term.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
-import { candidate, led, leaseOf } from './world/candidates.ts';
+import { candidate, contested, led, leaseOf } from './world/candidates.ts';
 import { on, sleep } from './world/helpers.ts';
+import { LEASE_DURATION } from './world/times.ts';
 import { World } from './world/world.ts';
 import { firstAbort } from '../../src/base/abort.ts';
 
-const LEASE_DURATION = 15_000;
 const OUTAGE = 13_000;
 
 interface Term {
@@ -42,17 +42,11 @@ async function leading(identity: string, stopsAfter?: number) {
   return Object.assign(world, { terms });
 }
 
-async function outage(world: World, process: VirtualProcess, duration = OUTAGE): Promise<number> {
-  process.host.cut = true;
-  await world.time.advance(duration);
-  process.host.cut = false;
-  return world.time.now;
-}
-
 describe('a former leader', () => {
   it('leads again as soon as the API server is back, with a higher fence', async () => {
     const { world, time, a, terms } = await leading('a');
-    const backAt = await outage(world, a);
+    await world.outage(a, OUTAGE);
+    const backAt = time.now;
     await time.runUntil(() => terms.length === 2, 1_500);
     const [first, second] = terms.map(({ fence }) => fence);
     expect(second).toBeGreaterThan(first ?? 0n);
@@ -65,14 +59,14 @@ describe('a former leader', () => {
     world.injectOnce(on('a', 'replace'), { kind: 'lose-answer', after: 5_000 });
     const isRenewed = (): boolean => leaseOf(world).spec?.renewTime !== renewTime;
     await time.runUntil(isRenewed, 3_000);
-    await outage(world, a);
+    await world.outage(a, OUTAGE);
     await time.runUntil(() => terms.length === 2, 1_500);
   });
 
   it('does not begin anew before its work has ended', async () => {
     const { world, time, a, terms } = await leading('a', 8_000);
     const cutAt = time.now;
-    await outage(world, a);
+    await world.outage(a, OUTAGE);
     await time.runUntil(() => terms.length === 2, 10_000);
     // The term ends 8 s after the last renewal at the earliest.
     expect(time.now).toBeGreaterThan(cutAt + 16_000);
@@ -82,7 +76,7 @@ describe('a former leader', () => {
     const { world, time, a } = await led();
     await time.advance(30_000);
     const cutAt = time.now;
-    await outage(world, a.process);
+    await world.outage(a.process, OUTAGE);
     await time.settled(a.lead(), LEASE_DURATION);
     expect(time.now).toBeGreaterThan(cutAt + LEASE_DURATION - 2_100);
     expect(time.now).toBeLessThan(cutAt + LEASE_DURATION + 1_000);
@@ -180,9 +174,7 @@ describe('a candidate with another lease duration than the leader', () => {
   });
 
   it('does not warn of the same duration', async () => {
-    const { time, b } = await led();
-    void b.lead();
-    await time.advance(60_000);
+    const { b } = await contested(60_000);
     expect(b.process.eventsOf('duration-differs')).toEqual([]);
   });
 });

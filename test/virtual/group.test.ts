@@ -1,11 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import type { GroupState, Membership } from '../../src/teams/member.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
-import { FORBIDDEN, on, rejection, sessionOf } from './world/helpers.ts';
+import { FORBIDDEN, TTL, collected, on, rejection, sessionOf } from './world/helpers.ts';
 import { SupervisedWorld } from './world/supervised.ts';
 import { World } from './world/world.ts';
-
-const TTL = 15_000;
 
 function join(process: VirtualProcess, metadata = {}): Promise<Membership> {
   return process.groups.group('workers').join({ metadata });
@@ -19,11 +17,7 @@ async function seenBy(world: World, process: VirtualProcess): Promise<string[]> 
 
 /** All that an observer is told, as it comes. */
 function told(process: VirtualProcess): GroupState[] {
-  const states: GroupState[] = [];
-  void (async () => {
-    for await (const state of process.groups.group('workers').observe()) states.push(state);
-  })();
-  return states;
+  return collected(process.groups.group('workers').observe(), (state) => state);
 }
 
 describe('a group', () => {
@@ -96,9 +90,7 @@ describe('a group', () => {
     await time.settled(Promise.all(members.map((process) => join(process))));
     await time.advance(90_000);
     // One look at the group, and one at the session of a member.
-    const before = world.requests.length;
-    await time.advance(60_000);
-    const looks = world.requests.slice(before).filter(({ process }) => process === 'o');
+    const looks = (await world.sentWithin(60_000)).filter(({ process }) => process === 'o');
     expect(looks.map(({ verb }) => verb)).toEqual(['get', 'get']);
     for (const process of members) process.crash();
     await time.advance(60_000 + 5 * TTL);
@@ -243,8 +235,7 @@ describe('a group', () => {
     await time.settled(a.close());
     await time.advance(100);
     expect(states.at(-1)?.members).toHaveLength(1);
-    await time.settled(b.close());
-    expect(world.store.names()).toEqual([]);
+    await world.closeAll(b);
     for (const { host, requests } of [a, b]) {
       expect([host.timers, requests.watches.size]).toEqual([0, 0]);
     }
@@ -302,7 +293,7 @@ describe('a group', () => {
 
   it('is waited for by nobody who gives up', async () => {
     const { world, time, a } = new World();
-    const cut = world.injectEach((request) => request.process === 'a', { kind: 'unsent' });
+    const cut = world.injectEach(on('a'), { kind: 'unsent' });
     const giveUp = new AbortController();
     const joining = a.groups.group('workers').join({ signal: giveUp.signal });
     const refused = rejection(joining);

@@ -1,14 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import type { SentRequest } from '../sim/world/network.ts';
 import { FORBIDDEN, guardSays, on, rejection } from './world/helpers.ts';
+import { contended } from './world/locked.ts';
 import { World } from './world/world.ts';
 
 describe('where the guard of a namespace refuses', () => {
   it('to take others out, a holder gives up its own entry alone, and whoever waits goes on', async () => {
-    const { world, time, a, b } = new World();
-    const held = await time.settled(a.lock('x').acquire());
-    const waiting = b.lock('x').acquire();
-    await time.advance(1_000);
+    const { world, time, held, waiting } = await contended(1_000);
     world.injectEach(on('a', 'replace', 'x'), guardSays('settle'));
     await time.settled(held.release(), 10_000);
     // Five, with the conflict of the first deletion.
@@ -18,8 +16,7 @@ describe('where the guard of a namespace refuses', () => {
   });
 
   it('to pass the entries of others, a reader waits behind one that it cannot read', async () => {
-    const { world, time, store } = new World();
-    const [a, b] = [world.process('a'), world.process('b')];
+    const { world, time, store, a, b } = new World();
     const read = { mode: 'shared' } as const;
     await time.settled(a.locks.lock('x', read).acquire());
     store.editByHand('x', { annotations: { 'queue.leasehold.dev/unread-1': 'v=1' } });

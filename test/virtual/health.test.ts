@@ -1,19 +1,15 @@
 import { describe, expect, it } from 'vitest';
 import type { Leadership } from '../../src/election/term.ts';
-import { candidate, leaseOf } from './world/candidates.ts';
+import { alone, candidate, leaseOf, unled } from './world/candidates.ts';
 import { rejection, sleep } from './world/helpers.ts';
+import { LEASE_DURATION, RENEW_DEADLINE, RETRY_PERIOD } from './world/times.ts';
 import { World } from './world/world.ts';
 import { firstAbort } from '../../src/base/abort.ts';
 
-const RETRY_PERIOD = 2_000;
-const RENEW_DEADLINE = 10_000;
-const LEASE_DURATION = 15_000;
-
 describe('a candidate that is not healthy', () => {
   it('does not campaign, and does when it is', async () => {
-    const { world, time } = new World();
     let healthy = false;
-    const { process, election, lead } = candidate(world, 'a', { health: () => healthy });
+    const { world, time, process, election, lead } = alone({ health: () => healthy });
     const waiting = lead();
     await time.advance(60_000);
     expect(world.store.names()).toEqual([]);
@@ -34,8 +30,7 @@ describe('a candidate that is not healthy', () => {
     ['never answers', () => new Promise<boolean>(() => undefined), 'longer than 500 ms'],
     ['answers with what is no yes', () => 'yes' as unknown as boolean, 'says so'],
   ])('as its check %s', async (_, health, detail) => {
-    const { world, time } = new World();
-    const { process, lead } = candidate(world, 'a', { health, healthTimeout: 500 });
+    const { world, time, process, lead } = alone({ health, healthTimeout: 500 });
     void lead();
     await time.advance(60_000);
     expect(world.store.names()).toEqual([]);
@@ -45,10 +40,8 @@ describe('a candidate that is not healthy', () => {
   });
 
   it('resigns when its work has ended, and leads again when it is healthy and nobody leads', async () => {
-    const { world, time } = new World();
     let healthy = true;
-    const a = candidate(world, 'a', { health: () => Promise.resolve(healthy) });
-    const b = candidate(world, 'b');
+    const { world, time, a, b } = unled({ health: () => Promise.resolve(healthy) });
     const terms: string[] = [];
     void a.election.run(async (term) => {
       terms.push(term.identity);
@@ -76,10 +69,8 @@ describe('a candidate that is not healthy', () => {
   });
 
   it('has lost its term if its work does not end, and is followed after the lease duration', async () => {
-    const { world, time } = new World();
     let healthy = true;
-    const a = candidate(world, 'a', { health: () => healthy });
-    const b = candidate(world, 'b');
+    const { world, time, a, b } = unled({ health: () => healthy });
     let term: Leadership | undefined;
     void a.election.run((led) => {
       term = led;
@@ -96,14 +87,13 @@ describe('a candidate that is not healthy', () => {
   });
 
   it('whose check hangs is not asked again before it has answered', async () => {
-    const { world, time } = new World();
     let asked = 0;
     let answer: (healthy: boolean) => void = () => undefined;
     const health = (): Promise<boolean> => {
       asked += 1;
       return asked === 1 ? new Promise((resolve) => (answer = resolve)) : Promise.resolve(true);
     };
-    const { lead } = candidate(world, 'a', { health });
+    const { world, time, lead } = alone({ health });
     const waiting = lead();
     await time.advance(60_000);
     expect(asked).toBe(1);
@@ -126,13 +116,12 @@ describe('a candidate that is not healthy', () => {
   });
 
   it('asks nothing any more when it is closed', async () => {
-    const { world, time } = new World();
     let asked = 0;
     const health = (): boolean => {
       asked += 1;
       return true;
     };
-    const a = candidate(world, 'a', { health });
+    const { time, a } = unled({ health });
     await time.settled(a.lead());
     await time.settled(a.process.close());
     const before = asked;
@@ -144,9 +133,8 @@ describe('a candidate that is not healthy', () => {
 
 describe('a candidate that is to stand for some time first', () => {
   it('leaves a free Lease alone until then, also after it was sick', async () => {
-    const { world, time } = new World();
     let healthy = true;
-    const { election, lead } = candidate(world, 'a', { standFor: '5s', health: () => healthy });
+    const { world, time, election, lead } = alone({ standFor: '5s', health: () => healthy });
     const waiting = lead();
     await time.advance(3_500);
     expect(world.store.names()).toEqual([]);
@@ -160,8 +148,7 @@ describe('a candidate that is to stand for some time first', () => {
   });
 
   it('does not wait again after a term', async () => {
-    const { world, time } = new World();
-    const { election, lead } = candidate(world, 'a', { standFor: '60s' });
+    const { time, election, lead } = alone({ standFor: '60s' });
     const term = await time.settled(lead(), 61_000);
     await time.settled(term.resign());
     await time.settled(lead(), RETRY_PERIOD + 100);

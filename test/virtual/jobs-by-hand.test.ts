@@ -8,8 +8,9 @@ import {
 } from '../../src/schedule/pause-and-trigger.ts';
 import type { OnceOptions } from '../../src/schedule/options.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
-import { type Crew, EVERY_MINUTE, MINUTE, UNTIL_FIRST_MS } from './world/crew.ts';
-import { must, on, rejection, sleep } from './world/helpers.ts';
+import { type Crew, EVERY_MINUTE, UNTIL_FIRST_MS } from './world/crew.ts';
+import { MINUTE, must, on, rejection, sleep } from './world/helpers.ts';
+import { hired } from './world/hired.ts';
 import { tools } from './world/tools.ts';
 import { World } from './world/world.ts';
 
@@ -28,28 +29,22 @@ describe('a job that is paused', () => {
     await time.settled(jobOf(b).pause());
     await time.advance(3 * MINUTE);
     crew.hire('late');
-    await time.advance(MINUTE);
-    expect(crew.ticks).toEqual(['00:17:00']);
+    expect(await crew.ticksAfter(MINUTE)).toEqual(['00:17:00']);
     expect(a.eventsOf('tick-paused')).toHaveLength(4);
     await time.settled(jobOf(b).resume());
-    await time.advance(MINUTE);
-    expect(crew.ticks).toEqual(['00:17:00', '00:22:00']);
+    expect(await crew.ticksAfter(MINUTE)).toEqual(['00:17:00', '00:22:00']);
   });
 
   it('does not catch up the ticks that it has skipped, in no process', async () => {
-    const { time, crew } = new World();
     const last: OnceOptions = { ...HOURLY, catchUp: 'last' };
-    const a = crew.hire('a', last);
-    await time.advance(45 * MINUTE);
+    const { time, crew, a } = await hired(45 * MINUTE, last);
     expect(crew.ticks).toEqual(['01:00:00']);
     await time.settled(jobOf(a, last).pause());
     await time.advance(60 * MINUTE);
     await time.settled(jobOf(a, last).resume());
     crew.hire('b', last);
-    await time.advance(30 * MINUTE);
-    expect(crew.ticks).toEqual(['01:00:00']);
-    await time.advance(30 * MINUTE);
-    expect(crew.ticks).toEqual(['01:00:00', '03:00:00']);
+    expect(await crew.ticksAfter(30 * MINUTE)).toEqual(['01:00:00']);
+    expect(await crew.ticksAfter(30 * MINUTE)).toEqual(['01:00:00', '03:00:00']);
   });
 
   it('lets its run go on, but does not try it again', async () => {
@@ -62,8 +57,7 @@ describe('a job that is paused', () => {
     const a = crew.hire('a', again);
     await time.advance(UNTIL_FIRST_MS + 1_000);
     await time.settled(jobOf(a, again).pause());
-    await time.advance(30_000);
-    expect(crew.ticks).toHaveLength(1);
+    expect(await crew.ticksAfter(30_000)).toHaveLength(1);
     expect(crew.annotation('last')).toMatchObject({ outcome: 'failed' });
   });
 
@@ -75,11 +69,9 @@ describe('a job that is paused', () => {
     const lease = must(world.store.peek('report'));
     const annotations = { ...lease.metadata.annotations, [PAUSED]: 'by Mia' };
     world.store.replace({ ...lease, metadata: { ...lease.metadata, annotations } });
-    await time.advance(2 * MINUTE);
-    expect(crew.ticks).toEqual([]);
+    expect(await crew.ticksAfter(2 * MINUTE)).toEqual([]);
     await time.settled(jobOf(world.process('b')).resume());
-    await time.advance(MINUTE);
-    expect(crew.ticks).toHaveLength(1);
+    expect(await crew.ticksAfter(MINUTE)).toHaveLength(1);
   });
 
   it.each(['lose-answer', 'lose-request'] as const)(
@@ -107,10 +99,8 @@ describe('a job that is triggered', () => {
     const crowd = ['a', 'b', 'c', 'd'].map((name) => crew.hire(name, HOURLY));
     await time.advance(5 * MINUTE);
     await time.settled(jobOf(must(crowd[2]), HOURLY).trigger());
-    await time.advance(1_000);
-    expect(crew.ticks).toEqual(['00:21:40']);
-    await time.advance(40 * MINUTE);
-    expect(crew.ticks).toEqual(['00:21:40', '01:00:00']);
+    expect(await crew.ticksAfter(1_000)).toEqual(['00:21:40']);
+    expect(await crew.ticksAfter(40 * MINUTE)).toEqual(['00:21:40', '01:00:00']);
     expect(crew.annotation('request')).toBeUndefined();
   });
 
@@ -119,8 +109,7 @@ describe('a job that is triggered', () => {
     const a = crew.hire('a');
     await time.settled(jobOf(a).pause());
     await time.settled(jobOf(a).trigger());
-    await time.advance(5 * MINUTE);
-    expect(crew.ticks).toHaveLength(1);
+    expect(await crew.ticksAfter(5 * MINUTE)).toHaveLength(1);
   });
 
   it('does not take the place of a tick that is due at that moment', async () => {
@@ -174,9 +163,7 @@ describe('a job that is triggered', () => {
 
   it('is run once although the answer to its begin is lost, or it is given up', async () => {
     for (const kind of ['lose-answer', 'lose-request'] as const) {
-      const { world, time, crew } = new World();
-      const a = crew.hire('a', HOURLY);
-      await time.advance(1_000);
+      const { world, time, crew, a } = await hired(1_000, HOURLY);
       const op = tools(world);
       world.injectOnce(on('a', 'replace', 'report'), { kind, after: 1_000 });
       const { now } = must(await time.settled(findJob(op.workshop, 'report')));
@@ -204,16 +191,12 @@ describe('somebody who triggers a job', () => {
   };
 
   it('learns which process runs it', async () => {
-    const { time, crew } = new World();
-    crew.hire('a', HOURLY);
-    await time.advance(1_000);
+    const { crew } = await hired(1_000, HOURLY);
     expect(await ask(crew)).toMatchObject({ kind: 'began', run: { process: 'a' } });
   });
 
   it('learns that none does, and then none will', async () => {
-    const { time, crew } = new World();
-    const a = crew.hire('a', HOURLY);
-    await time.advance(1_000);
+    const { time, crew, a } = await hired(1_000, HOURLY);
     await time.settled(a.close());
     expect(await ask(crew)).toEqual({ kind: 'not-begun' });
     expect(crew.annotation('request')).toBeUndefined();
@@ -223,9 +206,7 @@ describe('somebody who triggers a job', () => {
   });
 
   it('shares the run with others who ask at the same time', async () => {
-    const { world, time, crew } = new World();
-    const a = crew.hire('a', HOURLY);
-    await time.advance(1_000);
+    const { world, time, crew, a } = await hired(1_000, HOURLY);
     a.host.pause();
     const { workshop } = tools(world);
     const { now } = must(await time.settled(findJob(workshop, 'report')));

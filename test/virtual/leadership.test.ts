@@ -1,16 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { candidate, led, leaseOf } from './world/candidates.ts';
-import { rejection, sleep } from './world/helpers.ts';
+import { alone, led, leaseOf, unled } from './world/candidates.ts';
+import { collected, rejection, sleep } from './world/helpers.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
-import { World } from './world/world.ts';
 import { firstAbort } from '../../src/base/abort.ts';
-
-const LEASE_DURATION = 15_000;
+import { LEASE_DURATION } from './world/times.ts';
 
 describe('run', () => {
   it('stands again after a loss, and resigns when the signal aborts', async () => {
-    const { world, time } = new World();
-    const a = candidate(world, 'a');
+    const { world, time, a } = unled();
     const stop = new AbortController();
     const terms: bigint[] = [];
     const running = a.election.run(
@@ -21,9 +18,7 @@ describe('run', () => {
       { signal: stop.signal },
     );
     await time.advance(5_000);
-    a.process.host.cut = true;
-    await time.advance(20_000);
-    a.process.host.cut = false;
+    await world.outage(a.process, 20_000);
     await time.advance(40_000);
     expect(terms).toHaveLength(2);
     stop.abort();
@@ -34,8 +29,7 @@ describe('run', () => {
   it.each(['returns', 'throws'])(
     'stands again when its work %s after a stall in which the term has run out',
     async (end) => {
-      const { world, time } = new World();
-      const { process, election } = candidate(world, 'a');
+      const { time, process, election } = alone();
       let terms = 0;
       const running = election.run(() => {
         terms += 1;
@@ -49,8 +43,7 @@ describe('run', () => {
   );
 
   it('passes on what the work throws, after the Lease was given up', async () => {
-    const { world, time } = new World();
-    const a = candidate(world, 'a');
+    const { world, time, a } = unled();
     const running = rejection(
       a.election.run(async () => {
         await sleep(world, 100);
@@ -95,11 +88,5 @@ describe('observe', () => {
 });
 
 function observed(process: VirtualProcess): (string | undefined)[] {
-  const seen: (string | undefined)[] = [];
-  void (async () => {
-    for await (const leader of process.election('controller').observe()) {
-      seen.push(leader?.identity);
-    }
-  })();
-  return seen;
+  return collected(process.election('controller').observe(), (leader) => leader?.identity);
 }

@@ -1,18 +1,12 @@
 import { describe, expect, it } from 'vitest';
+import { firstAbort } from '../../src/base/abort.ts';
 import { isLeaseholdError } from '../../src/base/errors.ts';
 import { inside } from '../../src/lock/run-inside.ts';
-import { on, rejection, sleep } from './world/helpers.ts';
+import { TTL, on, rejection, sleep } from './world/helpers.ts';
 import { World } from './world/world.ts';
-
-const TTL = 15_000;
 
 function locksIn({ store }: World): string[] {
   return store.withRole('lock').sort();
-}
-
-/** Takes a lock from whoever holds it, as a person may. */
-function steal(world: World, lock: string): void {
-  world.store.removeByHand(lock);
 }
 
 describe('several locks', () => {
@@ -59,10 +53,8 @@ describe('several locks', () => {
   });
 
   it('take names that an object has already', async () => {
-    const { world, time } = new World();
-    const held = await time.settled(
-      world.process('a').locks.lockAll(['__proto__', 'constructor']).acquire(),
-    );
+    const { time, a } = new World();
+    const held = await time.settled(a.locks.lockAll(['__proto__', 'constructor']).acquire());
     expect(Object.keys(held.fences).sort()).toEqual(['__proto__', 'constructor']);
   });
 
@@ -131,7 +123,7 @@ describe('several locks', () => {
     const rejected = rejection(waiting);
     await time.advance(1_000);
     const from = time.now;
-    const mend = world.injectEach((sent) => sent.process === 'a', { kind: 'lose-request' });
+    const mend = world.injectEach(on('a'), { kind: 'lose-request' });
     expect(await time.settled(rejected)).toMatchObject({ code: 'TIMEOUT' });
     expect(time.now - from).toBeLessThan(1_600);
     mend();
@@ -145,7 +137,7 @@ describe('several locks', () => {
     const waiting = a.locks.lockAll(['w', 'x', 'y']).acquire();
     const rejected = rejection(waiting);
     await time.advance(2_000);
-    steal(world, 'x');
+    world.store.removeByHand('x');
     const error = await time.settled(rejected, 1_000);
     expect(error).toMatchObject({ code: 'LOST' });
     expect(String(error)).toMatch(/: lock x was lost/);
@@ -159,7 +151,7 @@ describe('several locks', () => {
     const held = await time.settled(a.locks.lockAll(['x', 'y']).acquire());
     const { signal } = held;
     await time.advance(2_000);
-    steal(world, 'y');
+    world.store.removeByHand('y');
     await time.advance(1_000);
     expect(held.valid).toBe(false);
     expect(held.validFor).toBe(0);
@@ -172,7 +164,7 @@ describe('several locks', () => {
     const { world, time, a } = new World();
     const running = a.locks.lockAll(['x', 'y']).run(async () => {
       await sleep(world, 2_000);
-      steal(world, 'x');
+      world.store.removeByHand('x');
       await sleep(world, 1_000);
       return 'done';
     });
@@ -228,7 +220,7 @@ describe('several locks', () => {
     const { world, time, a } = new World();
     const order: string[] = [];
     const running = a.locks.lockAll(['x', 'y']).run(async ({ signal }) => {
-      await new Promise((resolve) => signal.addEventListener('abort', resolve));
+      await firstAbort(signal);
       await sleep(world, 500);
       expect(world.holders('x')).toHaveLength(1);
       order.push('work');

@@ -2,12 +2,12 @@ import { describe, expect, it } from 'vitest';
 import { findHolder, releaseHolder } from '../../src/recovery/repair/release-by-force.ts';
 import { revoke, settleLocks } from '../../src/recovery/repair/revoke.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
-import { must, on, rejection, sessionOf, sessionsIn } from './world/helpers.ts';
+import { TTL, must, on, rejection, sessionOf, sessionsIn } from './world/helpers.ts';
+import { contended, locked } from './world/locked.ts';
 import { SupervisedWorld } from './world/supervised.ts';
 import { present, tools } from './world/tools.ts';
 import { World } from './world/world.ts';
 
-const TTL = 15_000;
 const DELAY = 30_000;
 const ask = { mode: 'exclusive', lockDelay: 30 } as const;
 const readerAsk = { ...ask, mode: 'shared' } as const;
@@ -21,10 +21,7 @@ function sawDeath(process: VirtualProcess): number {
 
 describe('a lock with a lock-delay', () => {
   it('stays taken for so long after a waiter has seen the death, and no longer', async () => {
-    const { world, time, a, b } = new World();
-    await time.settled(a.acquire('x', {}, ask));
-    const waiting = b.acquire('x');
-    await time.advance(5_000);
+    const { world, time, a, b, waiting } = await contended(5_000, { ask });
     a.crash();
     const next = await time.settled(waiting, 2 * TTL + DELAY);
     expect(time.now - sawDeath(b)).toBeGreaterThanOrEqual(DELAY);
@@ -34,8 +31,7 @@ describe('a lock with a lock-delay', () => {
   });
 
   it('is handed over at once when it is released, and costs nothing', async () => {
-    const { world, time, a, b } = new World();
-    const held = await time.settled(a.acquire('x', {}, ask));
+    const { world, time, b, held } = await locked({ ask });
     const waiting = b.acquire('x', {}, ask);
     await time.advance(2_000);
     const releasedAt = time.now;
@@ -60,8 +56,7 @@ describe('a lock with a lock-delay', () => {
   });
 
   it('is not taken by one who tries once before the delay is over, but then', async () => {
-    const { time, a, b } = new World();
-    await time.settled(a.acquire('x', {}, ask));
+    const { time, a, b } = await locked({ ask });
     a.crash();
     await time.advance(3 * TTL);
     const held = await time.settled(b.lock('x').tryAcquire(), 2 * TTL + DELAY);
@@ -71,8 +66,7 @@ describe('a lock with a lock-delay', () => {
   });
 
   it('does not keep those of a process out of the queue while another of them tries once', async () => {
-    const { time, a, b, c } = new World();
-    await time.settled(a.acquire('x', {}, ask));
+    const { world, time, a, b, c } = await locked({ ask });
     a.crash();
     await time.advance(3 * TTL);
     const trying = b.lock('x').tryAcquire();
@@ -81,14 +75,12 @@ describe('a lock with a lock-delay', () => {
     expect(await time.settled(trying)).toBeUndefined();
     await time.advance(1_000);
     const second = c.acquire('x');
-    const held = await time.settled(first, 2 * TTL + DELAY);
-    await time.settled(held.release());
-    await time.settled((await time.settled(second)).release());
+    await world.passOn(first, 2 * TTL + DELAY);
+    await world.passOn(second);
   });
 
   it('is not freed earlier by a reader that releases beside one that has died', async () => {
-    const { time, a, b, c } = new World();
-    await time.settled(a.acquire('x', {}, readerAsk));
+    const { time, a, b, c } = await locked({ ask: readerAsk });
     const reading = await time.settled(b.acquire('x', {}, readerAsk));
     const writing = c.acquire('x');
     await time.advance(2_000);
@@ -102,17 +94,15 @@ describe('a lock with a lock-delay', () => {
   });
 
   it('is free at last, however many observers have died: the last one counts anew', async () => {
-    const { time, a, b, c } = new World();
-    await time.settled(a.acquire('x', {}, ask));
+    const { world, time, a, b, c } = await locked({ ask });
     void b.acquire('x').catch(() => undefined);
     a.crash();
     await time.runUntil(() => b.eventsOf('session-revoked').length > 0, 2 * TTL);
     await time.advance(DELAY - 1_000);
     b.crash();
-    const startedAt = time.now;
-    const held = await time.settled(c.acquire('x'), 3 * TTL + DELAY);
-    expect(time.now - startedAt).toBeGreaterThanOrEqual(DELAY);
-    expect(time.now - startedAt).toBeLessThan(TTL + DELAY + 5_000);
+    const { value: held, took } = await world.timed(c.acquire('x'), 3 * TTL + DELAY);
+    expect(took).toBeGreaterThanOrEqual(DELAY);
+    expect(took).toBeLessThan(TTL + DELAY + 5_000);
     await time.settled(held.release());
   });
 
@@ -123,17 +113,15 @@ describe('a lock with a lock-delay', () => {
     const trying = a.acquire('x', { timeout: '2s' }, ask).catch(() => undefined);
     await time.settled(trying, 30_000);
     await time.runUntil(() => world.store.peek('x') !== undefined, 30_000);
-    const startedAt = time.now;
-    const held = await time.settled(b.acquire('x'), TTL);
-    expect(time.now - startedAt).toBeLessThan(TTL);
+    const { value: held, took } = await world.timed(b.acquire('x'), TTL);
+    expect(took).toBeLessThan(TTL);
     await time.settled(held.release());
   });
 });
 
 describe('whoever ends a process with a lock-delay', () => {
   it('as its supervisor leaves the lock to those who wait, and the session for them to see', async () => {
-    const { world, time, a, b } = new SupervisedWorld();
-    await time.settled(a.acquire('x', {}, ask));
+    const { world, time, a, b } = await locked({ world: new SupervisedWorld(), ask });
     const other = await time.settled(a.acquire('y'));
     expect(other.valid).toBe(true);
     const waiting = b.acquire('x');
@@ -166,6 +154,6 @@ describe('whoever ends a process with a lock-delay', () => {
     expect(b.eventsOf('acquired')).toEqual([]);
     const { holder } = await time.settled(findHolder(workshop, 'x'));
     await time.settled(releaseHolder(workshop, must(holder)));
-    await time.settled((await time.settled(waiting, 1_000)).release());
+    await world.passOn(waiting, 1_000);
   });
 });

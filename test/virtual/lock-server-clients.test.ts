@@ -2,36 +2,25 @@ import { describe, expect, it } from 'vitest';
 import type { Held } from '../../src/lock/held.ts';
 import type { Semaphore } from '../../src/lock/semaphore.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
-import { World } from './world/world.ts';
-import {
-  serve,
-  served,
-  occupied,
-  acquire,
-  breakAll,
-  cutOff,
-  SERVICE,
-} from './world/lock-servers.ts';
+import { ServerWorld, served, occupied, acquire, SERVICE } from './world/lock-servers.ts';
 import { rejection } from './world/helpers.ts';
 
 describe('a client of lock servers', () => {
   it('may use two services at once', async () => {
-    const { world, time } = new World();
-    serve(world, 'first');
-    serve(world, 'second', {}, 'users');
-    const client = world.process('client');
+    const { world, time, a: client } = new ServerWorld();
+    world.serve('first');
+    world.serve('second', {}, 'users');
     const held: Held[] = [];
     for (const service of ['orders', 'users']) {
       held.push(await time.settled(client.server(service).lock('a').acquire()));
     }
-    breakAll(world, client);
+    world.breakAll(client);
     await time.advance(60_000);
     expect(held.map(({ valid }) => valid)).toEqual([true, true]);
   });
 
   it('closes while the API server cannot be reached', async () => {
-    const { world, time } = new World();
-    const client = world.process('client');
+    const { time, a: client } = new ServerWorld();
     client.host.cut = true;
     const refused = rejection(acquire(client));
     await time.advance(1_000);
@@ -41,7 +30,7 @@ describe('a client of lock servers', () => {
 
   it('ends a release that no server has confirmed when it closes', async () => {
     const { world, time, a, held } = await occupied();
-    cutOff(world, a);
+    world.cutOff(a);
     await time.advance(5_000);
     const released = held.release();
     await time.settled(a.close());
@@ -50,8 +39,7 @@ describe('a client of lock servers', () => {
   });
 
   it('gets its locks when more callers have waited for a server than it lets wait', async () => {
-    const { world, time } = new World();
-    const client = world.process('client');
+    const { world, time, a: client } = new ServerWorld();
     const lock = client.server('orders').lock('a');
     let refused = 0;
     let granted = 0;
@@ -65,8 +53,7 @@ describe('a client of lock servers', () => {
       );
     }
     await time.advance(1_000);
-    serve(world, 'server');
-    await time.advance(60_000);
+    await world.serveFor('server', 60_000);
     expect(granted + refused).toBe(6_000);
     expect(granted).toBeGreaterThanOrEqual(5_000);
   });
@@ -83,20 +70,19 @@ describe('a client of lock servers', () => {
   });
 
   it('keeps locks whose names are much longer on the way', async () => {
-    const { world, time } = new World();
-    serve(world, 'server');
-    const client = world.process('client');
+    const { world, time, a: client } = new ServerWorld();
+    world.serve('server');
     const names = Array.from({ length: 300 }, (_, n) => `${'\u0001'.repeat(1_000)} ${String(n)}`);
     const acquired = names.map((name) => acquire(client, name));
     const held = await time.settled(Promise.all(acquired));
-    breakAll(world, client);
+    world.breakAll(client);
     await time.advance(60_000);
     expect(held.filter(({ valid }) => !valid)).toHaveLength(0);
   });
 
   it('closes while a lock is downgraded, and only then lets others have it', async () => {
-    const { world, time } = new World();
-    serve(world, 'server');
+    const { world, time } = new ServerWorld();
+    world.serve('server');
     const [client, other] = [world.process('client'), world.process('other')];
     const both = client.server('orders').readWriteLock('table');
     const writing = await time.settled(both.write.acquire());
@@ -117,9 +103,8 @@ describe('a client of lock servers', () => {
   });
 
   it('does not wait for ever for a welcome', async () => {
-    const { world, time } = new World();
-    serve(world, 'server');
-    const client = world.process('client');
+    const { world, time, a: client } = new ServerWorld();
+    world.serve('server');
     const acquired = acquire(client);
     const open = (): readonly { hold(duration: number): void }[] =>
       world.connections.openOf(client.host);
@@ -131,16 +116,14 @@ describe('a client of lock servers', () => {
   });
 
   it('keeps its connection when it stands still for a moment', async () => {
-    const { world, time } = new World();
-    serve(world, 'server');
+    const { world, time } = new ServerWorld();
+    world.serve('server');
     const client = world.process('client', { ttl: 60 });
     await time.settled(acquire(client));
     const [before] = world.connections.openOf(client.host);
     world.latency = () => 300;
     for (let pauses = 0; pauses < 3; pauses += 1) {
-      client.host.pause();
-      await time.advance(3_300);
-      client.host.resume();
+      await world.standstill(client, 3_300);
       // It sends what was due, and hears the answer only after the next pause.
       await time.advance(200);
     }
@@ -148,18 +131,16 @@ describe('a client of lock servers', () => {
   });
 
   it('says why a try fails when the API server cannot be reached', async () => {
-    const { world, time } = new World();
-    const client = world.process('client');
+    const { time, a: client } = new ServerWorld();
     client.host.cut = true;
     const trying = client.server('orders').lock('a').tryAcquire();
     await expect(time.settled(trying)).rejects.toThrow(/at the API server/);
   });
 
   it('passes over a server whose entry is malformed, and says so once', async () => {
-    const { world, store, time } = new World();
+    const { world, store, time } = new ServerWorld();
     const members = `${SERVICE}.server.members`;
-    serve(world, 'server');
-    await time.advance(5_000);
+    await world.serveFor('server', 5_000);
     const annotations = store.peek(members)?.metadata.annotations ?? {};
     const [key, entry] = Object.entries(annotations).find(([name]) =>
       name.startsWith('holder.leasehold.dev/'),

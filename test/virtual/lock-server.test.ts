@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { TestCluster, type TestProcess } from '../../src/testing/index.ts';
 import { leaseName } from '../../src/formats/lease-name.ts';
-import type { Lock } from '../../src/index.ts';
+import type { Duration, Lock } from '../../src/index.ts';
 import type { LockServer } from '../../src/lock-server/client/lock-server.ts';
 import { PARTITIONS } from '../../src/lock-server/server/messages.ts';
 import type { ToldList, ToldLock, ToldState } from '../../src/lock-server/server/questions.ts';
@@ -80,39 +80,16 @@ describe('a lock server', () => {
     expect([held.valid, second]).toEqual([true, undefined]);
   });
 
-  it('a crash costs nobody a lock', async () => {
-    const server = cluster.server('orders');
-    cluster.server('orders');
-    const first = cluster.process('first');
-    const acquired = Array.from({ length: 40 }, (_, n) =>
-      lockOf(first, `order-${String(n)}`).acquire(),
-    );
-    const held = await cluster.settled(Promise.all(acquired));
-    server.crash();
-    await cluster.advance('60s');
-    expect(held.filter(({ valid }) => !valid)).toEqual([]);
-  });
-
-  it('a client that closes does not wait for servers that are gone', async () => {
-    const server = cluster.server('orders');
-    const holder = cluster.process('holder');
+  it.each<[string, (server: TestProcess, holder: TestProcess) => void, Duration]>([
+    ['that closes does not wait for servers that are gone', (server) => server.crash(), '4s'],
+    ['that reaches nobody closes before it is killed', (_, holder) => holder.disconnect(), '15s'],
+  ])('a client %s', async (_, fault, within) => {
+    const [server, holder] = [cluster.server('orders'), cluster.process('holder')];
     await cluster.settled(lockOf(holder).acquire());
-    server.crash();
-    let isClosed = false;
-    const closing = holder.leasehold.close().then(() => (isClosed = true));
-    await cluster.advance('4s');
-    expect(isClosed).toBe(true);
-    await closing;
-  });
-
-  it('a client that reaches nobody closes before the kubelet kills it', async () => {
-    cluster.server('orders');
-    const holder = cluster.process('holder');
-    await cluster.settled(lockOf(holder).acquire());
-    holder.disconnect();
+    fault(server, holder);
     let isClosed = false;
     void holder.leasehold.close().then(() => (isClosed = true));
-    await cluster.advance('15s');
+    await cluster.advance(within);
     expect(isClosed).toBe(true);
   });
 });

@@ -2,11 +2,10 @@ import { describe, expect, it } from 'vitest';
 import { firstAbort } from '../../src/base/abort.ts';
 import type { Fault } from '../sim/world/network.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
-import { endOf, on, rejection, sessionOf } from './world/helpers.ts';
+import { failure } from '../unit/told.ts';
+import { FAILS, TTL, endOf, on, rejection, sessionOf } from './world/helpers.ts';
 import { contended, locked } from './world/locked.ts';
 import { World } from './world/world.ts';
-
-const TTL = 15_000;
 
 describe('an outage of the API server for one process', () => {
   it('ends its holds by their signal before anybody else is granted', async () => {
@@ -17,10 +16,7 @@ describe('an outage of the API server for one process', () => {
     const lostAt = time.now;
     expect(lostAt - cutAt).toBeGreaterThan(TTL * 0.8 - TTL / 3 - 100);
     expect(lostAt - cutAt).toBeLessThanOrEqual(TTL * 0.8);
-    expect(held.signal.reason).toMatchObject({
-      code: 'LOST',
-      message: expect.stringContaining('no renewal succeeded in time') as string,
-    });
+    expect(held.signal.reason).toEqual(failure('LOST', 'no renewal succeeded in time'));
     expect(held.valid).toBe(false);
     expect(held.validFor).toBe(0);
     expect(a.eventsOf('session-warning').length).toBeGreaterThan(0);
@@ -88,10 +84,8 @@ describe('an outage of the API server for one process', () => {
 
   it('is no reason to ask a server without end that reads and does not write', async () => {
     const { world, time, a, held } = await locked();
-    const heal = world.injectEach(on('a', 'replace'), { kind: 'fail', status: 500, done: false });
-    const before = world.requests.length;
-    await time.advance(10_000);
-    expect(world.requests.length - before).toBeLessThan(20);
+    const heal = world.injectEach(on('a', 'replace'), FAILS);
+    expect((await world.sentWithin(10_000)).length).toBeLessThan(20);
     heal();
     await time.advance(60_000);
     expect(held.valid).toBe(true);
@@ -120,7 +114,7 @@ describe('a process that stands still', () => {
 
   it('does not hold what it was granted when that answer comes too late', async () => {
     const { world, time, a, b } = new World();
-    await time.settled((await time.settled(a.acquire('warm-up'))).release());
+    await world.passOn(a.acquire('warm-up'));
     const late = a.acquire('x');
     await time.runUntil(() => world.requests.some(on('a', 'create', 'x')), 100);
     a.host.pause();

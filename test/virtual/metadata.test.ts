@@ -3,6 +3,7 @@ import { parseEntry } from '../../src/formats/entry.ts';
 import { metadataOf, type Metadata } from '../../src/formats/metadata.ts';
 import { HOLDER_PREFIX, QUEUE_PREFIX } from '../../src/formats/record.ts';
 import { on, rejection, sleep } from './world/helpers.ts';
+import { locked } from './world/locked.ts';
 import { World } from './world/world.ts';
 
 /** What the entries of lock `x` say, of those who hold or of those who wait. */
@@ -19,8 +20,7 @@ const backup = { why: 'backup' };
 
 describe('metadata', () => {
   it('stands in the record while one waits, and goes with it into the hold', async () => {
-    const { world, time, a, b } = new World();
-    const held = await time.settled(a.acquire('x', { metadata: migration }));
+    const { world, time, a, b, held } = await locked({ metadata: migration });
     expect(said(world)).toEqual([migration]);
     const next = b.acquire('x', { metadata: backup });
     await time.runUntil(() => world.queue('x').length === 1, 1_000);
@@ -46,8 +46,7 @@ describe('metadata', () => {
   });
 
   it('is of whoever holds for long, of those of a process that take turns', async () => {
-    const { world, time, a, b } = new World();
-    const first = await time.settled(a.acquire('x', { metadata: migration }));
+    const { world, time, a, b, held: first } = await locked({ metadata: migration });
     const second = a.acquire('x', { metadata: backup });
     const third = a.acquire('x');
     await time.settled(first.release());
@@ -62,14 +61,12 @@ describe('metadata', () => {
     await time.advance(1_500);
     expect(said(world)).toEqual([undefined]);
     await time.settled(last.release());
-    await time.settled((await time.settled(waiting)).release());
-    await time.settled(Promise.all([a.close(), b.close()]));
-    expect(world.store.names()).toEqual([]);
+    await world.passOn(waiting);
+    await world.closeAll(a, b);
   });
 
   it('is told anew of whoever held before, also where the answer for another was lost', async () => {
-    const { world, time, a } = new World();
-    const first = await time.settled(a.acquire('x', { metadata: migration }));
+    const { world, time, a, held: first } = await locked({ metadata: migration });
     const second = a.acquire('x', { metadata: backup });
     const third = a.acquire('x', { metadata: migration });
     await time.settled(first.release());
@@ -84,8 +81,7 @@ describe('metadata', () => {
   });
 
   it('does not bring back an entry that somebody has taken out', async () => {
-    const { world, time, a } = new World();
-    const first = await time.settled(a.acquire('x', { metadata: migration }));
+    const { world, time, a, held: first } = await locked({ metadata: migration });
     const second = a.acquire('x', { metadata: backup });
     await time.settled(first.release());
     const turn = await time.settled(second);
@@ -97,8 +93,7 @@ describe('metadata', () => {
   });
 
   it('that cannot be stored keeps no process from ending', async () => {
-    const { world, time, a } = new World();
-    const first = await time.settled(a.acquire('x', { metadata: migration }));
+    const { world, time, a, held: first } = await locked({ metadata: migration });
     const second = a.acquire('x', { metadata: backup });
     await time.settled(first.release());
     const turn = await time.settled(second);

@@ -13,9 +13,7 @@ describe('a free lock', () => {
     expect(held.valid).toBe(false);
     expect(world.requestsOn('invoices')).toEqual(['a create', 'a remove']);
     expect(world.store.peek('invoices')).toBeUndefined();
-    await time.settled(a.close());
-    expect(world.store.names()).toEqual([]);
-    expect(a.host.timers).toBe(0);
+    await world.closeAll(a);
   });
 });
 
@@ -51,7 +49,7 @@ describe('a contended lock', () => {
     await time.advance(100);
     expect(world.queue('x')).toHaveLength(2);
     await time.settled(held.release());
-    await time.settled((await time.settled(third, 50)).release());
+    await world.passOn(third, 50);
     await time.settled(last, 50);
   });
 
@@ -72,7 +70,7 @@ describe('a contended lock', () => {
   });
 
   it('is served when everybody comes at once and holds for no time', async () => {
-    const { world, time } = new World();
+    const { world } = new World();
     const processes = Array.from({ length: 8 }, (_, index) => world.process(`p${String(index)}`));
     let turns = 0;
     const works = processes.map(async (process) => {
@@ -82,9 +80,8 @@ describe('a contended lock', () => {
         await held.release();
       }
     });
-    const startedAt = time.now;
-    await time.settled(Promise.all(works), 30_000);
+    const { took } = await world.timed(Promise.all(works), 30_000);
     expect(turns).toBe(40);
-    expect(time.now - startedAt).toBeLessThan(2_000);
+    expect(took).toBeLessThan(2_000);
   });
 });

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { candidate, stands, leaseOf } from './world/candidates.ts';
 import { guardSays, on, sessionOf } from './world/helpers.ts';
+import { RETRY_PERIOD } from './world/times.ts';
 import { World } from './world/world.ts';
 
 const PREEMPT_AFTER = 15_000;
-const RETRY_PERIOD = 2_000;
 const LIST = 'candidates-of-controller-';
 
 function listLease(world: World): string {
@@ -12,9 +12,9 @@ function listLease(world: World): string {
 }
 
 /** Process `a` stands with this priority, and nobody else. */
-async function ledWith(priority: number, duration = 1_000): Promise<World> {
+async function ledWith(priority: number | undefined, duration = 1_000): Promise<World> {
   const world = new World();
-  stands(world, 'a', { priority });
+  stands(world, 'a', priority === undefined ? {} : { priority });
   await world.time.advance(duration);
   return world;
 }
@@ -35,10 +35,8 @@ describe('a candidate of higher priority', () => {
   });
 
   it('takes one look into the list and one PATCH more', async () => {
-    const { world, time } = new World();
-    stands(world, 'a', { priority: 1 });
     // Not in the moment of a renewal.
-    await time.advance(5_500);
+    const { world, time } = await ledWith(1, 5_500);
     stands(world, 'b', { priority: 2 });
     await time.advance(10_000);
     const before = world.requests.length;
@@ -51,9 +49,7 @@ describe('a candidate of higher priority', () => {
 
   it('waits for nothing when the leader is of the same priority, or states none', async () => {
     for (const priority of [2, undefined]) {
-      const { world, time } = new World();
-      stands(world, 'a', priority === undefined ? {} : { priority });
-      await time.advance(1_000);
+      const { world, time } = await ledWith(priority);
       const b = stands(world, 'b', { priority: 2 });
       await time.advance(300_000);
       expect(leaseOf(world).spec).toMatchObject({ holderIdentity: 'a_1', leaseTransitions: 0 });

@@ -1,11 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import type { Leader } from '../../src/election/observe.ts';
-import { candidate, led, leaseOf } from './world/candidates.ts';
-import { on, rejection, endOf } from './world/helpers.ts';
-import { World } from './world/world.ts';
+import { alone, candidate, led, leaseOf } from './world/candidates.ts';
+import { collected, on, rejection, endOf } from './world/helpers.ts';
+import { LEASE_DURATION, RENEW_DEADLINE } from './world/times.ts';
+import type { World } from './world/world.ts';
 
-const RENEW_DEADLINE = 10_000;
-const LEASE_DURATION = 15_000;
 const KEYS = ['leasehold.dev/term', 'leasehold.dev/value', 'leasehold.dev/priority'];
 
 function notes(world: World): Record<string, string> {
@@ -13,13 +12,7 @@ function notes(world: World): Record<string, string> {
 }
 
 function observed(world: World): string[] {
-  const seen: string[] = [];
-  void (async () => {
-    for await (const leader of world.process('o').election('controller').observe()) {
-      seen.push(textOf(leader));
-    }
-  })();
-  return seen;
+  return collected(world.process('o').election('controller').observe(), textOf);
 }
 
 function textOf(leader: Leader | undefined): string {
@@ -28,8 +21,7 @@ function textOf(leader: Leader | undefined): string {
 
 describe('a value that a leader publishes', () => {
   it('is in the write that wins, and costs none of its own', async () => {
-    const { world, time } = new World();
-    const { election, process } = candidate(world, 'a');
+    const { world, time, election, process } = alone();
     const term = await time.settled(election.acquire({ value: 'http://a:80' }));
     expect(world.requestsOn('controller').filter((sent) => !sent.endsWith('watch'))).toEqual([
       'a create',
@@ -86,8 +78,7 @@ describe('a value that a leader publishes', () => {
   });
 
   it('is never shown as that of another leader', async () => {
-    const { world, time } = new World();
-    const { election, process } = candidate(world, 'a');
+    const { world, time, election, process } = alone();
     await time.settled(election.acquire({ value: 'of a' }));
     const seen = observed(world);
     await time.advance(5_000);
@@ -116,8 +107,7 @@ describe('a value that a leader publishes', () => {
   });
 
   it('of too many bytes, or that is no text, is refused before anything is sent', async () => {
-    const { world, time } = new World();
-    const { election } = candidate(world, 'a');
+    const { world, time, election } = alone();
     for (const value of ['ä'.repeat(513), '\ud800', 7 as unknown as string]) {
       const refused = [election.acquire({ value }), election.run(() => undefined, { value })];
       for (const one of refused) {

@@ -1,48 +1,33 @@
 import { describe, expect, it } from 'vitest';
 import type { Held } from '../../src/lock/held.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
-import { must } from './world/helpers.ts';
-import {
-  PARTITION,
-  TOLD,
-  acquire,
-  client,
-  cutOff,
-  serve,
-  untilNext,
-  crash,
-  occupied,
-  served,
-} from './world/lock-servers.ts';
-import { World } from './world/world.ts';
+import { MINUTE } from './world/helpers.ts';
+import { ServerWorld, acquire, occupied, served } from './world/lock-servers.ts';
 
-const MINUTE = 60_000;
 /** Of the same partition. */
 const [HELD, FREE] = ['order-17', 'order-5'];
 
 /** A server, and a client that has asked it for nothing for a while since it did this. */
 async function given<T>(begin: (quiet: VirtualProcess, other: VirtualProcess) => Promise<T>) {
-  const { world, time } = new World();
-  const server = serve(world, 'server');
-  const [quiet, other] = [client(world, 'quiet'), client(world, 'other')];
+  const { world, time } = new ServerWorld();
+  const server = world.serve('server');
+  const [quiet, other] = [world.client('quiet'), world.client('other')];
   const begun = await time.settled(begin(quiet, other));
   await time.advance(2 * MINUTE);
   return {
     ...{ world, time, quiet, other, begun },
     /** The next server owns the partition soon. */
     crash: async (client: (process: VirtualProcess) => void): Promise<void> => {
-      serve(world, 'next');
-      await time.advance(1_500);
+      await world.serveFor('next', 1_500);
       client(quiet);
-      crash(world, server);
+      world.crash(server);
     },
   };
 }
 
 /** What the Lease says about the quiet client. */
-function listed({ store }: World): string | undefined {
-  const text = must(store.peek(PARTITION)).metadata.annotations?.[TOLD] ?? '';
-  return /quiet-\w+:([^, ]*)/.exec(text)?.[1];
+function listed({ told }: ServerWorld): string | undefined {
+  return /quiet-\w+:([^, ]*)/.exec(told)?.[1];
 }
 
 const die = (process: VirtualProcess): void => process.crash();
@@ -82,8 +67,8 @@ describe('a client that has asked for nothing for a while', () => {
     });
     await time.settled(begun.held.release());
     const held = await time.settled(begun.next);
-    await crash((quiet) => cutOff(world, quiet));
-    await untilNext(world, held, acquire(other, HELD));
+    await crash((quiet) => world.cutOff(quiet));
+    await world.untilNext(held, acquire(other, HELD));
   });
 
   it('is named with any lock before it gets another one', async () => {
@@ -91,29 +76,27 @@ describe('a client that has asked for nothing for a while', () => {
     expect(listed(world)).toMatch(/^\w+:$/);
     const held: Held = await time.settled(acquire(quiet, FREE));
     expect(listed(world)).toBe('*:*');
-    await crash((process) => cutOff(world, process));
-    await untilNext(world, held, acquire(other, FREE));
+    await crash((process) => world.cutOff(process));
+    await world.untilNext(held, acquire(other, FREE));
   });
 });
 
 it('a client is not quiet that has still to tell the next server what it holds', async () => {
   // Its clients rely on its answers for longer than others need to be quiet.
   const { world, time, first, a, b, held } = await occupied({ ttl: 18 });
-  const second = serve(world, 'second');
-  await time.advance(1_500);
-  cutOff(world, a);
-  crash(world, first);
+  const second = await world.serveFor('second', 1_500);
+  world.cutOff(a);
+  world.crash(first);
   const next = acquire(b);
   await time.advance(30_000);
-  serve(world, 'third');
-  await time.advance(2_500);
-  crash(world, second);
-  await untilNext(world, held, next);
+  await world.serveFor('third', 2_500);
+  world.crash(second);
+  await world.untilNext(held, next);
 });
 
 it('servers soon write few lists, however seldom clients ask', async () => {
   const { world, time } = served();
-  const clients = Array.from({ length: 10 }, (_, n) => client(world, `c${String(n)}`));
+  const clients = Array.from({ length: 10 }, (_, n) => world.client(`c${String(n)}`));
   /** Each client asks each partition about once a minute. */
   const work = async (minutes: number): Promise<void> => {
     for (let second = 0; second < 60 * minutes; second += 1) {

@@ -2,13 +2,12 @@ import { describe, expect, it } from 'vitest';
 import type { Held } from '../../src/lock/held.ts';
 import type { Lock } from '../../src/lock/lock.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
-import { on, rejection, endOf } from './world/helpers.ts';
+import { TTL, on, rejection, endOf } from './world/helpers.ts';
 import { locked } from './world/locked.ts';
 import { World } from './world/world.ts';
 
-const TTL = 15_000;
-const reader = (process: VirtualProcess, name = 'x'): Lock =>
-  process.locks.lock(name, { mode: 'shared' });
+const READ = { mode: 'shared' } as const;
+const reader = (process: VirtualProcess): Lock => process.lock('x', READ);
 
 function writes(world: World, from = 0): string[] {
   const isWrite = (sent: string): boolean => !/ (get|watch|list)$/.test(sent);
@@ -17,8 +16,7 @@ function writes(world: World, from = 0): string[] {
 
 describe('a read-write lock', () => {
   it('is read by several at the same time, each for two writes', async () => {
-    const { world, time, a, b } = new World();
-    const first = await time.settled(reader(a).acquire());
+    const { world, time, b, held: first } = await locked({ ask: READ });
     const second = await time.settled(reader(b).acquire());
     expect([first.valid, second.valid]).toEqual([true, true]);
     expect(second.fence).toBeGreaterThan(first.fence);
@@ -93,8 +91,7 @@ describe('a read-write lock', () => {
   });
 
   it('lets the readers of one process share one entry', async () => {
-    const { world, time, a } = new World();
-    const first = await time.settled(reader(a).acquire());
+    const { world, time, a, held: first } = await locked({ ask: READ });
     const before = world.requests.length;
     const others = await time.settled(Promise.all([1, 2, 3].map(() => reader(a).acquire())));
     const tried = await time.settled(reader(a).tryAcquire());
@@ -108,8 +105,7 @@ describe('a read-write lock', () => {
   });
 
   it('lets in all readers of one process that wait, as soon as one of them may read', async () => {
-    const { world, time, a, b, c } = new World();
-    const writer = await time.settled(a.lock('x').acquire());
+    const { world, time, b, c, held: writer } = await locked();
     const first = reader(b).acquire();
     await time.advance(50);
     const next = c.lock('x').acquire();
@@ -124,14 +120,12 @@ describe('a read-write lock', () => {
     // Who comes now waits behind the writer, so that it is passed once at most.
     const late = reader(b).acquire();
     for (const one of reading) await time.settled(one.release());
-    const second = await time.settled(next, 50);
-    await time.settled(second.release());
-    await time.settled((await time.settled(late, 50)).release());
+    await world.passOn(next, 50);
+    await world.passOn(late, 50);
   });
 
   it('does not let the readers of one process keep a writer waiting', async () => {
-    const { time, a, b } = new World();
-    const first = await time.settled(reader(a).acquire());
+    const { time, a, b, held: first } = await locked({ ask: READ });
     // Long enough for it to be watched.
     await time.advance(2_000);
     const writing = b.lock('x').acquire();
@@ -148,8 +142,7 @@ describe('a read-write lock', () => {
   });
 
   it('disowns an entry that comes when its wait is over', async () => {
-    const { world, time, a, b, c } = new World();
-    const held = await time.settled(reader(a).acquire());
+    const { world, time, b, c, held } = await locked({ ask: READ });
     world.injectOnce(on('b', 'replace', 'x'), { kind: 'late', after: 20, lands: 5_000 });
     const stop = world.injectEach(
       (sent) => sent.process === 'b' && sent.name === 'x' && sent.verb !== 'watch',
@@ -167,8 +160,7 @@ describe('a read-write lock', () => {
   });
 
   it('lets readers in at once when the writer before them gives up', async () => {
-    const { time, a, b, c } = new World();
-    await time.settled(reader(a).acquire());
+    const { time, b, c } = await locked({ ask: READ });
     const stop = new AbortController();
     const writing = rejection(b.lock('x').acquire({ signal: stop.signal }));
     await time.advance(100);
@@ -202,16 +194,15 @@ describe('a read-write lock', () => {
     expect(reading.valid).toBe(true);
     await time.settled(reading.release());
     await time.settled(joined.release());
-    const last = await time.settled(writer, 50);
-    await time.settled(last.release());
-    await time.settled((await time.settled(third, 50)).release());
+    await world.passOn(writer, 50);
+    await world.passOn(third, 50);
     expect(world.store.peek('x')).toBeUndefined();
   });
 
   it('is downgraded by one write, whatever became of its answer', async () => {
     const { world, time, a, held: writing } = await locked();
     const isWrite = on('a', 'replace', 'x');
-    world.inject((sent) => (isWrite(sent) ? { kind: 'lose-answer' } : undefined));
+    world.injectEach(isWrite, { kind: 'lose-answer' });
     const downgrading = a.downgrade('x', writing).catch(() => undefined);
     expect((await time.settled(downgrading, TTL))?.valid).toBe(true);
     expect(world.requests.filter(isWrite)).toHaveLength(1);
@@ -237,8 +228,7 @@ describe('a read-write lock', () => {
   });
 
   it('leaves nothing behind where its wait ends while it enters', async () => {
-    const { world, time, a, b, c } = new World();
-    const held = await time.settled(reader(a).acquire());
+    const { world, time, b, c, held } = await locked({ ask: READ });
     const stop = new AbortController();
     world.injectOnce(on('b', 'replace', 'x'), { kind: 'slow', there: 100, back: 500 });
     const reading = rejection(reader(b).acquire({ signal: stop.signal }));
@@ -272,8 +262,7 @@ describe('a read-write lock', () => {
     expect(await rejection(a.downgrade('x', writing))).toMatchObject({ code: 'LOST' });
     expect(await rejection(a.downgrade('x', reading))).toMatchObject({ code: 'INVALID_ARGUMENT' });
     expect(reading.valid).toBe(true);
-    await time.settled(a.close());
-    expect(world.store.names()).toEqual([]);
+    await world.closeAll(a);
   });
 
   it('refuses to write inside of a read, and to read inside of a write, which would wait for ever', async () => {

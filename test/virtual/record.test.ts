@@ -29,13 +29,11 @@ describe('a full queue', () => {
     expect(processes.flatMap((process) => process.eventsOf('queue-full')).length).toBeGreaterThan(
       0,
     );
-    await time.settled(Promise.all(processes.map((process) => process.close())));
-    expect(world.store.names()).toEqual([]);
+    await world.closeAll(...processes);
   });
 
   it('takes nobody out who holds, by a request with which it has left the queue before', async () => {
-    const { world, time, a } = new World();
-    const first = await time.settled(a.acquire('x'));
+    const { world, time, held: first } = await locked();
     let leaver = '';
     world.inject(({ process, verb, body }) => {
       const leaves = verb === 'patch' && JSON.stringify(body).includes(':null');
@@ -145,8 +143,7 @@ describe('a watch', () => {
   for (const watchList of [true, false]) {
     const server = watchList ? 'with' : 'without';
     it(`that breaks or goes silent does not stop a waiter (server ${server} WatchList)`, async () => {
-      const world = new World({ watchList });
-      const [a, b] = [world.process('a'), world.process('b')];
+      const { world, a, b } = new World({ watchList });
       for (const trouble of ['cut', 'silence'] as const) {
         const held = await world.time.settled(a.acquire('x'));
         const waiting = b.acquire('x');
@@ -161,8 +158,7 @@ describe('a watch', () => {
   }
 
   it('from too old a version begins anew', async () => {
-    const world = new World({ watchList: false });
-    const [a, b] = [world.process('a'), world.process('b')];
+    const { world, a, b } = new World({ watchList: false });
     const held = await world.time.settled(a.acquire('x'));
     world.compactedBefore = Number.POSITIVE_INFINITY;
     const waiting = b.acquire('x');
@@ -174,8 +170,7 @@ describe('a watch', () => {
   });
 
   it('that may not be opened is an error, not an endless wait', async () => {
-    const { world, time, a, b } = new World();
-    await time.settled(a.acquire('x'));
+    const { world, time, b } = await locked();
     world.injectEach(on('b', 'watch', 'x'), FORBIDDEN);
     const error = await time.settled(rejection(b.acquire('x')), 10_000);
     expect(error).toMatchObject({ code: 'FORBIDDEN' });

@@ -2,11 +2,10 @@ import { describe, expect, it } from 'vitest';
 import type { WaitOptions } from '../../src/state/patience.ts';
 import type { Fault, SentRequest } from '../sim/world/network.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
-import { guardSays, on, rejection, sleep } from './world/helpers.ts';
+import { FORBIDDEN, MINUTE, guardSays, on, rejection, sleep } from './world/helpers.ts';
+import { locked } from './world/locked.ts';
 import { World } from './world/world.ts';
 
-const MINUTE = 60_000;
-const DENIED: Fault = { kind: 'refuse', status: 403, reason: 'Forbidden' };
 const UNAUTHORIZED: Fault = { kind: 'refuse', status: 401, reason: 'Unauthorized' };
 const UNAVAILABLE: Fault = { kind: 'fail', status: 503, done: false };
 
@@ -49,15 +48,15 @@ it('a new process waits although only one of two API servers has just started', 
   const { world, time, a } = new World();
   await time.settled(a.shared.counter('x').get());
   // The other one answers whether it is ready, and all that reads.
-  for (const _ of [1, 2]) world.injectOnce(on('a', 'create'), DENIED);
+  for (const _ of [1, 2]) world.injectOnce(on('a', 'create'), FORBIDDEN);
   await time.settled(a.acquire('x'), 1_000);
 });
 
 /** Process `a` has used Leases before. */
-async function begun(): Promise<{ world: World; a: VirtualProcess }> {
+async function begun(): Promise<World> {
   const { world, time, a } = new World();
   await time.settled(a.shared.latch('open', { count: 1 }).countDown());
-  return { world, a };
+  return world;
 }
 
 /** From now on the API server answers it with `fault`. */
@@ -69,7 +68,7 @@ async function refusing(fault: Fault) {
 
 describe.each(Object.entries(WAITS))('a wait: %s', (_, begin) => {
   it('goes on after a restart of the API server, which denies everything at first', async () => {
-    const { world, a, stop } = await refusing(DENIED);
+    const { world, a, stop } = await refusing(FORBIDDEN);
     const waiting = begin(a);
     await world.time.advance(2 * MINUTE);
     const told = a.eventsOf('api-trouble');
@@ -80,7 +79,7 @@ describe.each(Object.entries(WAITS))('a wait: %s', (_, begin) => {
   });
 
   it('fails when the permission does not come back', async () => {
-    const { world, a } = await refusing(DENIED);
+    const { world, a } = await refusing(FORBIDDEN);
     const startedAt = world.time.now;
     const error = await world.time.settled(rejection(begin(a)), 6 * MINUTE);
     expect(error).toMatchObject({ code: 'FORBIDDEN' });
@@ -89,7 +88,7 @@ describe.each(Object.entries(WAITS))('a wait: %s', (_, begin) => {
 
   it('fails at once where there was no permission', async () => {
     const { world, time } = new World();
-    world.inject(() => DENIED);
+    world.inject(() => FORBIDDEN);
     const error = await time.settled(rejection(begin(world.process('a'))), 1_000);
     expect(error).toMatchObject({ code: 'FORBIDDEN' });
   });
@@ -118,7 +117,7 @@ describe('a trouble', () => {
     const adding = a.shared.counter('x').add(1);
     await world.time.advance(10_000);
     stop();
-    const faults = [DENIED, UNAUTHORIZED, UNAVAILABLE];
+    const faults = [FORBIDDEN, UNAUTHORIZED, UNAVAILABLE];
     let requests = 0;
     const stopAll = world.inject(({ process }) => {
       requests += 1;
@@ -188,7 +187,7 @@ describe('a permission', () => {
     world.inject((request) => {
       const isDenied = on('a', 'replace', 'report')(request) && time.now > deniedAt + 25_000;
       if (isDenied) deniedAt = time.now;
-      return isDenied ? DENIED : undefined;
+      return isDenied ? FORBIDDEN : undefined;
     });
     await time.advance(10 * MINUTE);
     expect(runs).toBeGreaterThan(60);
@@ -196,7 +195,7 @@ describe('a permission', () => {
 
   it('that was never there is missed at once, whatever else is permitted', async () => {
     const { world, a } = await begun();
-    world.inject((request) => (on('a', 'patch')(request) ? DENIED : undefined));
+    world.inject((request) => (on('a', 'patch')(request) ? FORBIDDEN : undefined));
     await world.time.settled(world.process('b').acquire('x'));
     const error = await world.time.settled(rejection(a.lock('x').acquire()), 1_000);
     expect(error).toMatchObject({ code: 'FORBIDDEN' });
@@ -207,7 +206,7 @@ describe('a permission', () => {
     'exceeded quota: leases',
     'admission webhook "labels" denied the request: no label',
   ])('is not what an admission refuses: %s', async (message) => {
-    const { world, a } = await refusing({ ...DENIED, message });
+    const { world, a } = await refusing({ ...FORBIDDEN, message });
     const error = await world.time.settled(rejection(a.shared.counter('x').add(1)), 1_000);
     expect(error).toMatchObject({ code: 'FORBIDDEN' });
     expect((error as Error).message).not.toContain('any more');
@@ -232,7 +231,7 @@ describe('who gives up', () => {
 
   it.each(Object.entries(calls))('is told of the last refusal: %s', async (_, call) => {
     for (const [fault, code] of [
-      [DENIED, 'FORBIDDEN'],
+      [FORBIDDEN, 'FORBIDDEN'],
       [UNAUTHORIZED, 'UNAUTHORIZED'],
       [UNAVAILABLE, 'API_UNREACHABLE'],
     ] as const) {
@@ -259,7 +258,7 @@ describe('who gives up', () => {
   });
 
   it('as it only tries, is told at once', async () => {
-    const { world, a } = await refusing(DENIED);
+    const { world, a } = await refusing(FORBIDDEN);
     const error = await world.time.settled(rejection(a.lock('x').tryAcquire()), 1_000);
     expect(error).toMatchObject({ code: 'FORBIDDEN' });
     expect((error as Error).message).toContain('not permitted for now');
@@ -268,10 +267,8 @@ describe('who gives up', () => {
 
 describe('a guard that says later', () => {
   it('is asked once a second at most by whoever waits for a lock', async () => {
-    const { world, time, a } = new World();
-    await time.settled(a.acquire('x'));
+    const { world, time, a, b } = await locked();
     a.crash();
-    const b = world.process('b');
     const isSettling = ({ process, verb, name }: SentRequest): boolean =>
       process === 'b' && name === 'x' && (verb === 'replace' || verb === 'remove');
     let until: number | undefined;

@@ -7,11 +7,11 @@ import {
   type Holder,
 } from '../../src/recovery/repair/release-by-force.ts';
 import { revoke } from '../../src/recovery/repair/revoke.ts';
-import { guardSays, must, on, rejection, sessionOf } from './world/helpers.ts';
+import { failure } from '../unit/told.ts';
+import { TTL, guardSays, must, on, rejection, sessionOf } from './world/helpers.ts';
 import { peek, present, tools } from './world/tools.ts';
 import { World } from './world/world.ts';
 
-const TTL = 15_000;
 const GARBAGE = (id: string) => ({ [HOLDER_PREFIX + id]: 'garbage' });
 
 /** What somebody on call does to lock `x`. */
@@ -174,10 +174,7 @@ describe('release by force', () => {
       op.host.cut = true;
       return { kind: 'lose-request', after: 50 };
     });
-    expect(await op.refusal(holder, 60_000)).toMatchObject({
-      code: 'API_UNREACHABLE',
-      message: expect.stringContaining('unknown') as string,
-    });
+    expect(await op.refusal(holder, 60_000)).toEqual(failure('API_UNREACHABLE', 'unknown'));
     expect(held.valid).toBe(true);
   });
 

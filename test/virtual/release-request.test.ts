@@ -103,13 +103,8 @@ describe('a request to release a lock', () => {
   });
 
   it('is refused with a reason that is too long', async () => {
-    const world = new World();
-    const asking = rejection(
-      world
-        .process('a')
-        .lock('x')
-        .requestRelease({ reason: 'x'.repeat(300) }),
-    );
+    const { world, a } = new World();
+    const asking = rejection(a.lock('x').requestRelease({ reason: 'x'.repeat(300) }));
     expect(await asking).toMatchObject({ code: 'INVALID_ARGUMENT' });
     expect(world.requestsOn('x')).toEqual([]);
   });

@@ -10,11 +10,10 @@ import {
 } from '../../src/recovery/repair/resign.ts';
 import { notesOf } from '../unit/notes-of.ts';
 import type { Fault } from '../sim/world/network.ts';
-import { candidate, led, leaseOf } from './world/candidates.ts';
-import { must, on, rejection, sleep } from './world/helpers.ts';
+import { alone, candidate, contested, led, leaseOf, unled } from './world/candidates.ts';
+import { FORBIDDEN, must, on, rejection, sleep } from './world/helpers.ts';
+import { RETRY_PERIOD } from './world/times.ts';
 import { World } from './world/world.ts';
-
-const RETRY_PERIOD = 2_000;
 
 /** As `leasehold resign` writes it. */
 function ask(world: World, to?: string): void {
@@ -24,8 +23,7 @@ function ask(world: World, to?: string): void {
 
 describe('a leader that is asked to resign', () => {
   it('stops its work, keeps the Lease until that has ended, and then gives it up', async () => {
-    const { world, time } = new World();
-    const [a, b] = [candidate(world, 'a'), candidate(world, 'b')];
+    const { world, time, a, b } = unled();
     let stoppedAt = 0;
     void a.election.run(async ({ signal }) => {
       await firstAbort(signal);
@@ -72,8 +70,7 @@ describe('a leader that is asked to resign', () => {
   });
 
   it('stands back for a retry period after its work has ended', async () => {
-    const { world, time } = new World();
-    const a = candidate(world, 'a');
+    const { world, time, a } = unled();
     let resignedAt: number | undefined;
     const again = new Promise<number>((resolve) => {
       void a.election.run(async ({ signal }) => {
@@ -105,9 +102,7 @@ describe('a leader that is asked to resign', () => {
   });
 
   it('that is paused honours the request when it goes on within its term, and no other', async () => {
-    const { world, time, a, b, term } = await led();
-    void b.lead();
-    await time.advance(1_000);
+    const { world, time, a, b, term } = await contested(1_000);
     a.process.host.pause();
     ask(world);
     await time.advance(5_000);
@@ -164,8 +159,7 @@ describe('work of run() whose own process ends the term', () => {
   });
 
   it.each(['itself', 'in answer to its signal'])('may ask for that %s', async (how) => {
-    const { world, time } = new World();
-    const [a, b] = [candidate(world, 'a'), candidate(world, 'b')];
+    const { world, time, a, b } = unled();
     let endedAt = Number.POSITIVE_INFINITY;
     void a.election.run(async ({ signal }) => {
       if (how === 'itself') await a.election.resign();
@@ -271,8 +265,7 @@ describe('whoever asks', () => {
   });
 
   it('may force a leader, which learns at its next renewal that it has lost its term', async () => {
-    const { world, time } = new World();
-    const [a, b] = [candidate(world, 'a'), candidate(world, 'b')];
+    const { world, time, a, b } = unled();
     // Not watched by the invariants: until then two believe to lead.
     const leading = await time.settled(a.election.acquire());
     const waiting = b.election.acquire();
@@ -305,12 +298,12 @@ describe('whoever asks', () => {
 
 /** How the API server answers for a second. */
 const TROUBLES: Record<string, Fault> = {
-  'denies everything, as after a restart': { kind: 'refuse', status: 403, reason: 'Forbidden' },
+  'denies everything, as after a restart': FORBIDDEN,
   'is busy and asks for a long pause': { kind: 'refuse', status: 429, retryAfter: 30_000 },
   'does not accept the credentials': { kind: 'refuse', status: 401 },
   fails: { kind: 'fail', status: 503, done: false },
   'refuses by a webhook': {
-    ...{ kind: 'refuse', status: 403, reason: 'Forbidden' },
+    ...FORBIDDEN,
     message: 'admission webhook "x" denied the request: starting',
   },
   'is not reached': { kind: 'unsent' },
@@ -333,9 +326,8 @@ describe('a resignation', () => {
   );
 
   it('is stored although the API server comes back shortly before the end of a short term', async () => {
-    const { world, time } = new World();
     const times = { leaseDuration: '3s', renewDeadline: '2s', retryPeriod: '500ms' } as const;
-    const { process, lead } = candidate(world, 'a', times);
+    const { world, time, process, lead } = alone(times);
     const term = await time.settled(lead());
     process.host.cut = true;
     void term.resign();

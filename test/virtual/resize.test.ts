@@ -5,6 +5,7 @@ import { findSemaphore, resize, type ShownSemaphore } from '../../src/lock/resiz
 import type { Held } from '../../src/lock/held.ts';
 import { revoke } from '../../src/recovery/repair/revoke.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
+import { failure } from '../unit/told.ts';
 import { guardSays, must, on, rejection } from './world/helpers.ts';
 import { peek, present, tools } from './world/tools.ts';
 import { World as AnyWorld } from './world/world.ts';
@@ -197,10 +198,9 @@ describe('what the programs of a semaphore state', () => {
     const entries = Object.entries(peek(world, 'gpu').metadata.annotations ?? {});
     const [key = '', text = ''] = entries.find(([name]) => name.startsWith(QUEUE_PREFIX)) ?? [];
     world.store.editByHand('gpu', { annotations: { [key]: text.replace('of=2', 'of=3') } });
-    expect(await time.settled(rejection(findSemaphore(workshop, 'gpu')))).toMatchObject({
-      code: 'INVALID_ARGUMENT',
-      message: expect.stringMatching(/state different numbers .* 2 \(a-.*\) and 3 \(b-/) as string,
-    });
+    expect(await time.settled(rejection(findSemaphore(workshop, 'gpu')))).toEqual(
+      failure('INVALID_ARGUMENT', /state different numbers .* 2 \(a-.*\) and 3 \(b-/),
+    );
     expect(await world.look(3)).toMatchObject({ stated: 3, limit: 3 });
     b.crash();
     await time.settled(revoke(workshop, await present(world, workshop, 'b'), true));
@@ -230,10 +230,7 @@ describe('what the programs of a semaphore state', () => {
       expect(error).toMatchObject({ code: 'INVALID_ARGUMENT' });
     }
     const held = await time.settled(a.lock('gpu').acquire());
-    expect(await find(2)).toMatchObject({
-      code: 'FOREIGN_LEASE',
-      message: expect.stringMatching(/no semaphore: .* in mode exclusive/) as string,
-    });
+    expect(await find(2)).toEqual(failure('FOREIGN_LEASE', /no semaphore: .* in mode exclusive/));
     await time.settled(held.release());
     world.store.create({ metadata: { name: 'gpu' }, spec: { holderIdentity: 'me' } });
     expect(await find(2)).toMatchObject({ code: 'FOREIGN_LEASE' });

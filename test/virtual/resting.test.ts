@@ -1,14 +1,11 @@
 import { expect, it } from 'vitest';
-import { sessionsIn } from './world/helpers.ts';
-import { acquire, serve } from './world/lock-servers.ts';
+import { MINUTE, sessionsIn } from './world/helpers.ts';
+import { ServerWorld, acquire } from './world/lock-servers.ts';
+import { locked } from './world/locked.ts';
 import { World } from './world/world.ts';
 
-const MINUTE = 60_000;
-
 it('a session ends when nobody has needed it for a while, and the next lock has another', async () => {
-  const { world, time } = new World();
-  const a = world.process('a');
-  const held = await time.settled(a.acquire('x'));
+  const { world, time, a, held } = await locked();
   await time.advance(10 * MINUTE);
   expect(sessionsIn(world)).toHaveLength(1);
   await time.settled(held.release());
@@ -50,8 +47,8 @@ it.each(Object.entries(LIVES))('the session of a process that %s goes on', async
 });
 
 it('ten thousand clients of lock servers send less than 100 requests a second', async () => {
-  const { world, time } = new World();
-  for (const server of ['one', 'two', 'three']) serve(world, server);
+  const { world, time } = new ServerWorld();
+  for (const server of ['one', 'two', 'three']) world.serve(server);
   const held = await time.settled(acquire(world.process('client')));
   await time.advance(10 * MINUTE);
   const from = world.requests.length;

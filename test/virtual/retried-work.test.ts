@@ -1,7 +1,9 @@
 import { describe, expect, it } from 'vitest';
+import { firstAbort } from '../../src/base/abort.ts';
 import type { OnceOptions } from '../../src/schedule/options.ts';
-import { type Crew, MINUTE, UNTIL_FIRST_MS } from './world/crew.ts';
-import { rejection, sleep } from './world/helpers.ts';
+import { failure } from '../unit/told.ts';
+import { type Crew, UNTIL_FIRST_MS } from './world/crew.ts';
+import { MINUTE, rejection, sleep } from './world/helpers.ts';
 import { SupervisedWorld } from './world/supervised.ts';
 import { World } from './world/world.ts';
 
@@ -21,10 +23,9 @@ function failing(times: number) {
 
 describe('a run that fails', () => {
   it('is tried again after a pause that doubles, with the same tick and a higher fence', async () => {
-    const { crew, tries, world } = failing(2);
+    const { crew, tries } = failing(2);
     for (const name of ['a', 'b', 'c']) crew.hire(name, HOURLY);
-    await world.time.advance(UNTIL_FIRST_MS + 5 * MINUTE);
-    expect(crew.ticks).toEqual([TICK, TICK, TICK]);
+    expect(await crew.ticksAfter(UNTIL_FIRST_MS + 5 * MINUTE)).toEqual([TICK, TICK, TICK]);
     expect(tries).toEqual([1, 2, 3]);
     const [first, second, third] = crew.done;
     expect((second?.at ?? 0) - (first?.at ?? 0)).toBeGreaterThanOrEqual(10_000);
@@ -63,12 +64,11 @@ describe('a run that fails', () => {
     const signalled: number[] = [];
     crew.work = async (_, run) => {
       if (run.tryNumber === 1) throw new Error('no paper');
-      await new Promise((resolve) => run.signal.addEventListener('abort', resolve));
+      await firstAbort(run.signal);
       signalled.push(time.now);
     };
     crew.hire('a', { ...HOURLY, atMost: '1m' });
-    await time.advance(UNTIL_FIRST_MS + 3 * MINUTE);
-    expect(crew.ticks).toEqual([TICK, TICK]);
+    expect(await crew.ticksAfter(UNTIL_FIRST_MS + 3 * MINUTE)).toEqual([TICK, TICK]);
     const took = (signalled[0] ?? 0) - (crew.done[0]?.at ?? 0);
     expect(Math.abs(took - MINUTE)).toBeLessThan(200);
     expect(crew.annotation('last')).toMatchObject({ outcome: 'timed-out' });
@@ -105,7 +105,7 @@ describe('a run that fails', () => {
     const { time, crew } = new World();
     crew.work = async (by, run) => {
       if (by !== 'a') return;
-      await new Promise((resolve) => run.signal.addEventListener('abort', resolve));
+      await firstAbort(run.signal);
     };
     const a = crew.hire('a', HOURLY);
     await time.advance(UNTIL_FIRST_MS + 1_000);
@@ -143,12 +143,10 @@ describe('a process that dies during a run', () => {
     const a = crew.hire('a', HOURLY, { ttl: 15 });
     await time.advance(UNTIL_FIRST_MS + 1_000);
     for (const name of ['b', 'c']) crew.hire(name, HOURLY, { ttl: 15 });
-    await time.advance(MINUTE);
-    expect(crew.ticks).toEqual([TICK]);
+    expect(await crew.ticksAfter(MINUTE)).toEqual([TICK]);
     a.crash();
     const died = time.now;
-    await time.advance(MINUTE);
-    expect(crew.ticks).toEqual([TICK, TICK]);
+    expect(await crew.ticksAfter(MINUTE)).toEqual([TICK, TICK]);
     expect((crew.done[1]?.at ?? 0) - died).toBeLessThan(31_000);
     expect(crew.annotation('last')).toMatchObject({ outcome: 'done', tryNumber: 2 });
     expect(crew.annotation('earlier')).toMatchObject({ runs: [{ outcome: 'lost' }] });
@@ -162,8 +160,7 @@ describe('a process that dies during a run', () => {
     await time.advance(UNTIL_FIRST_MS + 1_000);
     crew.hire('b', once);
     a.crash();
-    await time.advance(9 * MINUTE);
-    expect(crew.ticks).toEqual([TICK]);
+    expect(await crew.ticksAfter(9 * MINUTE)).toEqual([TICK]);
   });
 
   it('costs the others two reads per ttl until then', async () => {
@@ -173,9 +170,7 @@ describe('a process that dies during a run', () => {
     await time.advance(UNTIL_FIRST_MS + 1_000);
     crew.hire('b', HOURLY, { ttl: 15 });
     await time.advance(1_000);
-    const before = world.requests.length;
-    await time.advance(2 * MINUTE);
-    const sent = world.requests.slice(before).filter(({ process }) => process === 'b');
+    const sent = (await world.sentWithin(2 * MINUTE)).filter(({ process }) => process === 'b');
     expect(sent.length).toBeGreaterThanOrEqual(8);
     expect(sent.length).toBeLessThanOrEqual(2 * (120 / 15) + 2);
   });
@@ -189,10 +184,7 @@ describe('a process that dies during a run', () => {
       return new Promise(() => undefined);
     });
     await time.advance(4 * MINUTE);
-    void world
-      .process('b', { ttl: 15 })
-      .schedules.job('report', job)
-      .run(() => ran.push('b'));
+    void world.b.schedules.job('report', job).run(() => ran.push('b'));
     await time.advance(1_000);
     await time.settled(world.die());
     await time.advance(16_000);
@@ -229,9 +221,6 @@ describe('the options of retries', () => {
   ] as const)('are refused if no try could follow: %j', async (options, message) => {
     const { schedules } = new World().process('a');
     const made = Promise.resolve().then(() => schedules.job('report', { ...HOURLY, ...options }));
-    expect(await rejection(made)).toMatchObject({
-      code: 'INVALID_ARGUMENT',
-      message: expect.stringContaining(message) as string,
-    });
+    expect(await rejection(made)).toEqual(failure('INVALID_ARGUMENT', message));
   });
 });

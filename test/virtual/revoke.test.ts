@@ -2,11 +2,11 @@ import { describe, expect, it } from 'vitest';
 import { ROLE_LABEL, VOID_ANNOTATION } from '../../src/formats/lease.ts';
 import { bury, locksOf, revoke, settleLocks } from '../../src/recovery/repair/revoke.ts';
 import { observeSession } from '../../src/session/session-state.ts';
-import { guardSays, on, rejection, sessionOf } from './world/helpers.ts';
+import { failure } from '../unit/told.ts';
+import { TTL, guardSays, on, rejection, sessionOf } from './world/helpers.ts';
 import { peek, present, tools } from './world/tools.ts';
 import { World } from './world/world.ts';
 
-const TTL = 15_000;
 /** What somebody may do to a session, which lives on. */
 const EDITS = [{ annotations: { [VOID_ANNOTATION]: '0a-1' } }, { labels: { [ROLE_LABEL]: null } }];
 
@@ -27,8 +27,7 @@ async function seen(locks = ['x'], world = new World()) {
 
 describe('revoke', () => {
   it.each(EDITS)('frees all of a dead process, and nothing of one with %o', async (edit) => {
-    const world = new World();
-    const { time, a, b } = world;
+    const { world, time, a, b } = new World();
     const other = await time.settled(b.lock('w').acquire());
     world.store.editByHand(sessionOf(world, 'b').metadata.name, edit);
     const { list, name, uid, observe, ...person } = await seen(['x', 'y', 'z'], world);
@@ -84,10 +83,7 @@ describe('revoke', () => {
     const { world, time, workshop, session } = await seen();
     world.inject(({ process }) => (process === 'op' ? guardSays('held') : undefined));
     const error = await time.settled(rejection(revoke(workshop, session, true)), 100);
-    expect(error).toMatchObject({
-      code: 'FORBIDDEN',
-      message: expect.stringMatching(/held.*the verb steal/) as string,
-    });
+    expect(error).toEqual(failure('FORBIDDEN', /held.*the verb steal/));
   });
 
   it('is noticed by a living process at its next renewal', async () => {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { notesOf } from '../unit/notes-of.ts';
-import { candidate, led, type Candidate, leaseOf } from './world/candidates.ts';
+import { alone, candidate, contested, type Candidate, leaseOf } from './world/candidates.ts';
 import { World } from './world/world.ts';
 import { firstAbort } from '../../src/base/abort.ts';
 
@@ -50,9 +50,7 @@ describe('a rolling update', () => {
 
 describe('a leader that ends', () => {
   it('is followed within a moment although all others have stood for as long', async () => {
-    const { world, time, a, b } = await led();
-    const waiting = b.lead();
-    await time.advance(60_000);
+    const { world, time, a, waiting } = await contested(60_000);
     const endedAt = time.now;
     const closing = a.process.close();
     await time.settled(waiting);
@@ -63,8 +61,7 @@ describe('a leader that ends', () => {
   });
 
   it('by the signal of its work says so, too', async () => {
-    const { world, time } = new World();
-    const { process, election } = candidate(world, 'a');
+    const { world, time, process, election } = alone();
     const stop = new AbortController();
     const running = election.run(({ signal }) => firstAbort(signal), { signal: stop.signal });
     await time.advance(60_000);

@@ -3,18 +3,27 @@ import type { ScheduledRun } from '../../src/schedule/live-run.ts';
 import type { OnceOptions } from '../../src/schedule/options.ts';
 import type { Fault } from '../sim/world/network.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
-import { type Crew, EVERY_MINUTE, MINUTE, UNTIL_FIRST_MS } from './world/crew.ts';
-import { must, on, rejection, sessionsIn, sleep } from './world/helpers.ts';
+import { type Crew, EVERY_MINUTE, UNTIL_FIRST_MS } from './world/crew.ts';
+import { MINUTE, TTL, must, on, rejection, sessionsIn, sleep } from './world/helpers.ts';
+import { hired } from './world/hired.ts';
 import { SupervisedWorld } from './world/supervised.ts';
 import { World } from './world/world.ts';
 import { firstAbort } from '../../src/base/abort.ts';
 
+const HOURLY: OnceOptions = { cron: '17 * * * *', atMost: '30s' };
+const BUSY: Fault = { kind: 'refuse', status: 429, retryAfter: 60_000 };
+
 describe('a job of several processes', () => {
   it('is run once at each tick, by one of them', async () => {
-    const { time, crew } = new World();
+    const { crew } = new World();
     for (const name of ['a', 'b', 'c']) crew.hire(name);
-    await time.advance(UNTIL_FIRST_MS + 4 * MINUTE + 1_000);
-    expect(crew.ticks).toEqual(['00:17:00', '00:18:00', '00:19:00', '00:20:00', '00:21:00']);
+    expect(await crew.ticksAfter(UNTIL_FIRST_MS + 4 * MINUTE + 1_000)).toEqual([
+      '00:17:00',
+      '00:18:00',
+      '00:19:00',
+      '00:20:00',
+      '00:21:00',
+    ]);
     const fences = crew.done.map(({ fence }) => fence);
     expect([...fences].sort((x, y) => Number(x - y))).toEqual(fences);
     expect(new Set(fences).size).toBe(5);
@@ -53,12 +62,11 @@ describe('a job of several processes', () => {
   });
 
   it('is run once although their clocks are off, and not before its time by that of the server', async () => {
-    const { time, crew } = new World();
+    const { crew } = new World();
     crew.hire('ahead', EVERY_MINUTE, { skew: 45 * MINUTE });
     crew.hire('right');
     crew.hire('behind', EVERY_MINUTE, { skew: -45 * MINUTE });
-    await time.advance(UNTIL_FIRST_MS + 5 * MINUTE + 1_000);
-    expect(crew.ticks).toEqual([
+    expect(await crew.ticksAfter(UNTIL_FIRST_MS + 5 * MINUTE + 1_000)).toEqual([
       '00:17:00',
       '00:18:00',
       '00:19:00',
@@ -75,10 +83,13 @@ describe('a job of several processes', () => {
 
   it('follows the clock of the server where that of the only process is wrong', async () => {
     for (const skew of [-600, 600]) {
-      const { time, crew } = new World();
+      const { crew } = new World();
       crew.hire('only', EVERY_MINUTE, { skew: skew * MINUTE });
-      await time.advance(UNTIL_FIRST_MS + 2 * MINUTE + 3_000);
-      expect(crew.ticks).toEqual(['00:17:00', '00:18:00', '00:19:00']);
+      expect(await crew.ticksAfter(UNTIL_FIRST_MS + 2 * MINUTE + 3_000)).toEqual([
+        '00:17:00',
+        '00:18:00',
+        '00:19:00',
+      ]);
     }
   });
 
@@ -88,25 +99,19 @@ describe('a job of several processes', () => {
       const processes = ['a', 'b'].map((name) => crew.hire(name));
       await time.advance(UNTIL_FIRST_MS + 5_000);
       for (const { host } of processes) host.skew = set;
-      await time.advance(2 * MINUTE);
-      expect(crew.ticks).toEqual(['00:17:00', '00:18:00', '00:19:00']);
+      expect(await crew.ticksAfter(2 * MINUTE)).toEqual(['00:17:00', '00:18:00', '00:19:00']);
     }
   });
 
   it('is run on time after its machine has stood still, clocks and all', async () => {
-    const { world, time, crew } = new World();
-    const a = crew.hire('a', { cron: '30 * * * *', atMost: '30s' });
-    await time.advance(1_000);
+    const { world, crew, a } = await hired(1_000, { cron: '30 * * * *', atMost: '30s' });
     // The clock was set right afterwards.
     for (const machine of [a.host, ...world.controlPlane.servers]) machine.skew = 5 * MINUTE;
-    await time.advance(UNTIL_FIRST_MS + 8 * MINUTE);
-    expect(crew.ticks).toEqual(['00:30:00']);
+    expect(await crew.ticksAfter(UNTIL_FIRST_MS + 8 * MINUTE)).toEqual(['00:30:00']);
   });
 
   it('costs a request a minute at most while its clock is set again and again', async () => {
-    const { world, time, crew } = new World();
-    const a = crew.hire('a', { cron: '0 * * * *', atMost: '30s' });
-    await time.advance(1_000);
+    const { world, time, a } = await hired(1_000, { cron: '0 * * * *', atMost: '30s' });
     const before = world.requests.length;
     for (let set = 0; set < 60; set += 1) {
       a.host.skew = set * 10_000;
@@ -123,8 +128,7 @@ describe('a job of several processes', () => {
     a.crash();
     crew.hire('b');
     crew.hire('c');
-    await time.advance(2 * MINUTE);
-    expect(crew.ticks).toEqual(['00:17:00', '00:18:00', '00:19:00']);
+    expect(await crew.ticksAfter(2 * MINUTE)).toEqual(['00:17:00', '00:18:00', '00:19:00']);
     expect(crew.annotation('last')).toMatchObject({ outcome: 'done' });
   });
 
@@ -140,10 +144,7 @@ describe('a job of several processes', () => {
       return new Promise(() => undefined);
     });
     await time.advance(11_000);
-    void world
-      .process('b')
-      .schedules.job('report', often)
-      .run((run) => note('b', run));
+    void world.b.schedules.job('report', often).run((run) => note('b', run));
     await time.settled(world.die());
     await time.advance(20_000);
     expect(ran).toEqual(['a 16:50', 'b 17:00', 'b 17:10']);
@@ -165,12 +166,14 @@ describe('a job of several processes', () => {
   });
 
   it('leaves ticks out while a run goes on, and says so', async () => {
-    const { world, time, crew } = new World();
+    const { world, crew } = new World();
     crew.work = () => sleep(world, 2.5 * MINUTE);
     const long: OnceOptions = { every: '1m', atMost: '10m' };
     const [a, b] = [crew.hire('a', long), crew.hire('b', long)];
-    await time.advance(UNTIL_FIRST_MS + 3 * MINUTE + 1_000);
-    expect(crew.ticks).toEqual(['00:17:00', '00:20:00']);
+    expect(await crew.ticksAfter(UNTIL_FIRST_MS + 3 * MINUTE + 1_000)).toEqual([
+      '00:17:00',
+      '00:20:00',
+    ]);
     const missed = [a, b].flatMap((process) => process.eventsOf('tick-missed'));
     expect(new Set(missed.map(({ tick }) => tick.slice(11, 19)))).toEqual(
       new Set(['00:18:00', '00:19:00']),
@@ -189,8 +192,7 @@ describe('a job of several processes', () => {
     );
     await time.advance(UNTIL_FIRST_MS + 30_000);
     stop();
-    await time.advance(MINUTE + 25_000);
-    expect(crew.ticks).toEqual(['00:17:00', '00:18:00']);
+    expect(await crew.ticksAfter(MINUTE + 25_000)).toEqual(['00:17:00', '00:18:00']);
     const [first, second] = crew.done.map(({ at }) => at);
     expect((second ?? 0) - (first ?? 0)).toBeGreaterThanOrEqual(50_000 - 100);
   });
@@ -208,129 +210,103 @@ describe('a job of several processes', () => {
     await time.advance(30_000);
     stop();
     const before = world.requests.length;
-    await time.advance(MINUTE + 25_000);
-    expect(crew.ticks).toEqual(['00:17:00', '00:18:00']);
+    expect(await crew.ticksAfter(MINUTE + 25_000)).toEqual(['00:17:00', '00:18:00']);
     expect(world.requestsOn('report', before).length).toBeLessThan(20);
   });
 });
 
 describe('missed ticks', () => {
   it('are left out', async () => {
-    const { time, crew } = new World();
     const seldom: OnceOptions = { every: '5m', atMost: '30s' };
-    const a = crew.hire('a', seldom);
-    await time.advance(UNTIL_FIRST_MS + 3 * MINUTE + 1_000);
+    const { time, crew, a } = await hired(UNTIL_FIRST_MS + 3 * MINUTE + 1_000, seldom);
     await time.settled(a.close());
     await time.advance(11.5 * MINUTE);
     const b = crew.hire('b', seldom);
-    await time.advance(3 * MINUTE);
-    expect(crew.ticks).toEqual(['00:20:00']);
-    await time.advance(MINUTE);
-    expect(crew.ticks).toEqual(['00:20:00', '00:35:00']);
+    expect(await crew.ticksAfter(3 * MINUTE)).toEqual(['00:20:00']);
+    expect(await crew.ticksAfter(MINUTE)).toEqual(['00:20:00', '00:35:00']);
     expect(b.eventsOf('tick-missed')).toEqual([]);
   });
 
   it('are none if somebody comes within a minute, as when all are replaced', async () => {
-    const { time, crew } = new World();
-    const hourly: OnceOptions = { cron: '17 * * * *', atMost: '30s' };
-    const a = crew.hire('a', hourly);
-    await time.advance(UNTIL_FIRST_MS - 1_000);
+    const { time, crew, a } = await hired(UNTIL_FIRST_MS - 1_000, HOURLY);
     await time.settled(a.close());
     await time.advance(30_000);
-    crew.hire('b', hourly);
-    crew.hire('c', hourly);
-    await time.advance(1_000);
-    expect(crew.ticks).toEqual(['00:17:00']);
+    crew.hire('b', HOURLY);
+    crew.hire('c', HOURLY);
+    expect(await crew.ticksAfter(1_000)).toEqual(['00:17:00']);
   });
 
   it('are caught up by the last of them, if that is wanted', async () => {
-    const { time, crew } = new World();
     const last: OnceOptions = { ...EVERY_MINUTE, catchUp: 'last' };
-    const a = crew.hire('a', last);
-    await time.advance(UNTIL_FIRST_MS + 1_000);
+    const { time, crew, a } = await hired(UNTIL_FIRST_MS + 1_000, last);
     await time.settled(a.close());
     await time.advance(10 * MINUTE);
     crew.hire('b', last);
     crew.hire('c', last);
-    await time.advance(5_000);
-    expect(crew.ticks).toEqual(['00:17:00', '00:27:00']);
+    expect(await crew.ticksAfter(5_000)).toEqual(['00:17:00', '00:27:00']);
   });
 
   it('of a run that takes long are run when it is over', async () => {
-    const { world, time, crew } = new World();
+    const { world, crew } = new World();
     crew.work = async () => {
       if (crew.done.length === 1) await sleep(world, 2.5 * MINUTE);
     };
     const last: OnceOptions = { every: '1m', atMost: '10m', catchUp: 'last' };
     crew.hire('a', last);
     crew.hire('b', last);
-    await time.advance(UNTIL_FIRST_MS + 2.5 * MINUTE + 1_000);
-    expect(crew.ticks).toEqual(['00:17:00', '00:19:00']);
+    expect(await crew.ticksAfter(UNTIL_FIRST_MS + 2.5 * MINUTE + 1_000)).toEqual([
+      '00:17:00',
+      '00:19:00',
+    ]);
   });
 
   it('of a schedule that is new are none', async () => {
-    const { time, crew } = new World();
-    crew.hire('a', { ...EVERY_MINUTE, catchUp: 'last' });
-    await time.advance(UNTIL_FIRST_MS - 1_000);
+    const { crew } = await hired(UNTIL_FIRST_MS - 1_000, { ...EVERY_MINUTE, catchUp: 'last' });
     expect(crew.ticks).toEqual([]);
   });
 
   it('are those at which nobody could reach the API server for a minute', async () => {
-    const { time, crew } = new World();
-    const hourly: OnceOptions = { cron: '17 * * * *', atMost: '30s' };
-    const a = crew.hire('a', hourly);
-    await time.advance(UNTIL_FIRST_MS - 1_000);
-    a.host.cut = true;
-    await time.advance(2 * MINUTE);
-    a.host.cut = false;
-    await time.advance(MINUTE);
-    expect(crew.ticks).toEqual([]);
+    const { world, crew, a } = await hired(UNTIL_FIRST_MS - 1_000, HOURLY);
+    await world.outage(a, 2 * MINUTE);
+    expect(await crew.ticksAfter(MINUTE)).toEqual([]);
     expect(a.eventsOf('tick-missed')).toMatchObject([{ reason: 'late' }]);
   });
 });
 
 describe('an outage between the look at a tick and its begin', () => {
-  const TTL = 15_000;
-
   it.each(['lose-request', 'lose-answer'] as const)(
     'that costs the session does not cost the tick: %s',
     async (kind) => {
-      const { world, time, crew } = new World();
-      const a = crew.hire('a');
-      await time.advance(UNTIL_FIRST_MS + MINUTE - 1_000);
+      const { world, time, crew, a } = await hired(UNTIL_FIRST_MS + MINUTE - 1_000);
       expect(sessionsIn(world)).toHaveLength(1);
       world.injectOnce(on('a', 'replace', 'report'), { kind, after: 30 }, () =>
         time.schedule(1, () => (a.host.cut = true)),
       );
       await time.advance(TTL + 5_000);
       a.host.cut = false;
-      await time.advance(20_000);
-      expect(crew.ticks).toEqual(['00:17:00', '00:18:00']);
+      expect(await crew.ticksAfter(20_000)).toEqual(['00:17:00', '00:18:00']);
       expect(a.eventsOf('run-failed')).toEqual([]);
     },
   );
 
   it('of more than a minute makes it a missed one', async () => {
     const { world, time, crew } = new World();
-    const a = crew.hire('a', { cron: '17 * * * *', atMost: '30s' });
+    const a = crew.hire('a', HOURLY);
     const stop = world.injectEach(on('a', 'replace', 'report'), { kind: 'refuse', status: 429 });
     await time.advance(UNTIL_FIRST_MS + 2 * MINUTE);
     stop();
-    await time.advance(MINUTE);
-    expect(crew.ticks).toEqual([]);
+    expect(await crew.ticksAfter(MINUTE)).toEqual([]);
     expect(a.eventsOf('tick-missed')).toMatchObject([{ reason: 'late' }]);
   });
 });
 
 describe('a process that stood still while others ran the job', () => {
   it('does not say that ticks were missed', async () => {
-    const { time, crew } = new World();
-    const a = crew.hire('a', { cron: '17 * * * *', atMost: '30s' });
-    crew.hire('b', { cron: '17 * * * *', atMost: '30s' });
+    const { world, time, crew } = new World();
+    const a = crew.hire('a', HOURLY);
+    crew.hire('b', HOURLY);
     await time.advance(1_000);
-    a.host.pause();
-    await time.advance(UNTIL_FIRST_MS + 2 * MINUTE);
-    a.host.resume();
+    await world.standstill(a, UNTIL_FIRST_MS + 2 * MINUTE);
     await time.advance(5_000);
     expect(crew.done.map(({ by }) => by)).toEqual(['b']);
     expect(a.eventsOf('tick-missed')).toEqual([]);
@@ -356,13 +332,15 @@ describe('work', () => {
     ],
     ['an error whose message is no text', Object.assign(new Error(), { message: 7 }), '7'],
   ])('that throws %s has failed, and the next tick comes', async (_, thrown, message) => {
-    const { time, crew } = new World();
+    const { crew } = new World();
     crew.work = () => {
       throw thrown;
     };
     const a = crew.hire('a');
-    await time.advance(UNTIL_FIRST_MS + MINUTE + 1_000);
-    expect(crew.ticks).toEqual(['00:17:00', '00:18:00']);
+    expect(await crew.ticksAfter(UNTIL_FIRST_MS + MINUTE + 1_000)).toEqual([
+      '00:17:00',
+      '00:18:00',
+    ]);
     expect(crew.annotation('run')).toBeUndefined();
     expect(crew.annotation('last')).toMatchObject({
       outcome: 'failed',
@@ -388,11 +366,13 @@ describe('work', () => {
   });
 
   it('that does not stop then is left to itself', async () => {
-    const { time, crew } = new World();
+    const { crew } = new World();
     crew.work = () => new Promise(() => undefined);
     crew.hire('a');
-    await time.advance(UNTIL_FIRST_MS + MINUTE + 1_000);
-    expect(crew.ticks).toEqual(['00:17:00', '00:18:00']);
+    expect(await crew.ticksAfter(UNTIL_FIRST_MS + MINUTE + 1_000)).toEqual([
+      '00:17:00',
+      '00:18:00',
+    ]);
     expect(crew.annotation('last')).toMatchObject({ outcome: 'timed-out' });
   });
 
@@ -412,8 +392,7 @@ describe('work', () => {
 
   it('does not keep a client from closing for as long as a busy server wants to be left alone', async () => {
     const { world, time, crew } = new World();
-    const busy: Fault = { kind: 'refuse', status: 429, retryAfter: 60_000 };
-    crew.work = () => world.injectOnce(on('a', 'replace', 'report'), busy);
+    crew.work = () => world.injectOnce(on('a', 'replace', 'report'), BUSY);
     const a = crew.hire('a');
     await time.advance(UNTIL_FIRST_MS + 1_000);
     await time.settled(a.close(), 16_000);
@@ -496,11 +475,10 @@ describe('a request whose answer is lost', () => {
   ];
 
   it.each(faults)('lets the run begin once: it %s', async (_, fault) => {
-    const { world, time, crew } = new World();
+    const { world, crew } = new World();
     crew.hire('a');
     world.injectOnce(on('a', 'replace', 'report'), fault);
-    await time.advance(UNTIL_FIRST_MS + 50_000);
-    expect(crew.ticks).toEqual(['00:17:00']);
+    expect(await crew.ticksAfter(UNTIL_FIRST_MS + 50_000)).toEqual(['00:17:00']);
     expect(crew.annotation('last')).toMatchObject({ outcome: 'done' });
     expect(crew.annotation('run')).toBeUndefined();
   });
@@ -542,8 +520,7 @@ describe('a request whose answer is lost', () => {
       world.injectOnce(on('a', 'replace', 'report'), fault);
     };
     const a = crew.hire('a');
-    await time.advance(UNTIL_FIRST_MS + 50_000);
-    expect(crew.ticks).toEqual(['00:17:00']);
+    expect(await crew.ticksAfter(UNTIL_FIRST_MS + 50_000)).toEqual(['00:17:00']);
     expect(crew.annotation('last')).toMatchObject({ outcome: 'done' });
     expect(crew.annotation('run')).toBeUndefined();
     await time.settled(a.close());
@@ -554,9 +531,8 @@ describe('a request whose answer is lost', () => {
     ['is done long after', { kind: 'late', after: 1_000, lands: 5_000 }],
     ['was done', { kind: 'lose-answer', after: 1_000 }],
   ] as const)('takes a run back that was given up in doubt: it %s', async (_, fault) => {
-    const { world, time, crew } = new World();
+    const { world, time, crew, a } = new World();
     const stopping = new AbortController();
-    const a = world.process('a');
     const job = a.schedules.job('report', EVERY_MINUTE);
     const life = job.run((run) => crew.note('a', run), { signal: stopping.signal });
     await time.advance(UNTIL_FIRST_MS - 1_000);
@@ -572,13 +548,10 @@ describe('a request whose answer is lost', () => {
   });
 
   it('does not keep a client from closing for as long as a busy server wants to be left alone', async () => {
-    const { world, time, crew } = new World();
-    const a = crew.hire('a');
-    await time.advance(UNTIL_FIRST_MS - 1_000);
+    const { world, time, crew, a } = await hired(UNTIL_FIRST_MS - 1_000);
     world.injectOnce(on('a', 'replace', 'report'), { kind: 'lose-answer', after: 1_500 });
     await time.advance(2_000);
-    const busy: Fault = { kind: 'refuse', status: 429, retryAfter: 60_000 };
-    world.injectOnce(on('a', 'replace', 'report'), busy);
+    world.injectOnce(on('a', 'replace', 'report'), BUSY);
     await time.settled(a.close(), 17_000);
     crew.hire('b');
     await time.advance(MINUTE);
@@ -588,27 +561,25 @@ describe('a request whose answer is lost', () => {
 
 describe('a schedule', () => {
   it('keeps what others have put on its Lease', async () => {
-    const { world, time, crew } = new World();
+    const { world, crew } = new World();
     crew.work = () => {
       const lease = must(world.store.peek('report'));
       const labels = { ...lease.metadata.labels, team: 'billing' };
       world.store.replace({ ...lease, metadata: { ...lease.metadata, labels } });
     };
     crew.hire('a');
-    await time.advance(UNTIL_FIRST_MS + MINUTE + 1_000);
-    expect(crew.ticks).toHaveLength(2);
+    expect(await crew.ticksAfter(UNTIL_FIRST_MS + MINUTE + 1_000)).toHaveLength(2);
     expect(world.store.peek('report')?.metadata.labels).toMatchObject({ team: 'billing' });
     expect(crew.annotation('run')).toBeUndefined();
   });
 
   it('that somebody deletes is made again', async () => {
-    const { world, time, crew } = new World();
+    const { world, crew } = new World();
     crew.work = () => {
       if (crew.done.length === 1) world.store.removeByHand('report');
     };
     crew.hire('a');
-    await time.advance(UNTIL_FIRST_MS + 2 * MINUTE + 1_000);
-    expect(crew.ticks).toHaveLength(3);
+    expect(await crew.ticksAfter(UNTIL_FIRST_MS + 2 * MINUTE + 1_000)).toHaveLength(3);
   });
 
   it('is not kept from running by a run that somebody has brought back', async () => {
@@ -628,9 +599,8 @@ describe('a schedule', () => {
   });
 
   it('is run on when its record names a run of a living process that does not do it any more', async () => {
-    const { world, time, crew } = new World();
+    const { world, time, crew, a } = new World();
     const stopping = new AbortController();
-    const a = world.process('a');
     let brought = {};
     const life = a.schedules.job('report', EVERY_MINUTE).run(
       () => {
@@ -643,8 +613,7 @@ describe('a schedule', () => {
     const lease = must(world.store.peek('report'));
     world.store.replace({ ...lease, metadata: { ...lease.metadata, annotations: brought } });
     crew.hire('b');
-    await time.advance(3 * MINUTE + 1_000);
-    expect(crew.ticks).toEqual(['00:19:00', '00:20:00']);
+    expect(await crew.ticksAfter(3 * MINUTE + 1_000)).toEqual(['00:19:00', '00:20:00']);
     await time.settled(a.close());
   });
 
@@ -667,13 +636,12 @@ describe('a schedule', () => {
   });
 
   it('of a newer version is left to those who know it', async () => {
-    const { world, time, crew } = new World();
+    const { world, crew } = new World();
     const labels = { 'leasehold.dev/role': 'state' };
     const annotations = { 'schedule.leasehold.dev/plan': '{"v":2}' };
     world.store.create({ metadata: { name: 'report', labels, annotations }, spec: {} });
     crew.hire('a');
-    await time.advance(2 * MINUTE);
-    expect(crew.ticks).toEqual([]);
+    expect(await crew.ticksAfter(2 * MINUTE)).toEqual([]);
   });
 });
 

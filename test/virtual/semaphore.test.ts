@@ -2,20 +2,18 @@ import { describe, expect, it } from 'vitest';
 import type { Semaphore } from '../../src/lock/semaphore.ts';
 import { TestCluster } from '../../src/testing/index.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
-import { FORBIDDEN, on, rejection, sessionOf } from './world/helpers.ts';
+import { FORBIDDEN, TTL, on, rejection, sessionOf } from './world/helpers.ts';
 import { World } from './world/world.ts';
 
-const TTL = 15_000;
 const gpu = (process: VirtualProcess, permits = 3): Semaphore =>
   process.locks.semaphore('gpu', permits);
 
 describe('a semaphore', () => {
   it('is held by so many, each for two writes', async () => {
-    const { world, time } = new World();
+    const { world, time, d } = new World();
     const processes = ['a', 'b', 'c'].map((name) => world.process(name));
     const held = [];
     for (const process of processes) held.push(await time.settled(gpu(process).acquire()));
-    const d = world.process('d');
     expect(await time.settled(gpu(d).tryAcquire())).toBeUndefined();
     expect(held.map(({ valid }) => valid)).toEqual([true, true, true]);
     const waiting = gpu(d).acquire();
@@ -27,8 +25,7 @@ describe('a semaphore', () => {
   });
 
   it('loses no hold by another one that gets no watch, of which a process has a hundred', async () => {
-    const { world, time, store } = new World();
-    const a = world.process('a');
+    const { time, store, a } = new World();
     for (let lock = 0; lock < 99; lock += 1) await time.settled(a.acquire(`lock-${String(lock)}`));
     const first = await time.settled(gpu(a).acquire());
     await time.advance(5_000);
@@ -71,7 +68,7 @@ describe('a semaphore', () => {
     await time.advance(100);
     expect(world.holders('gpu')).toHaveLength(1);
     await time.settled(one.release());
-    await time.settled((await time.settled(many, 50)).release());
+    await world.passOn(many, 50);
     await time.settled(few, 50);
   });
 
@@ -84,8 +81,7 @@ describe('a semaphore', () => {
     expect(world.queue('gpu')).toHaveLength(1);
     for (const one of held) await time.settled(one.release());
     for (const one of await time.settled(Promise.all(more))) await time.settled(one.release());
-    await time.settled(a.close());
-    expect(world.store.names()).toEqual([]);
+    await world.closeAll(a);
   });
 
   it('is never taken to those who try at the same moment, as long as there are permits for all', async () => {
@@ -171,7 +167,7 @@ describe('a semaphore', () => {
     await time.settled(held.release());
     await time.advance(6_000);
     const before = world.requests.length;
-    await time.settled((await time.settled(gpu(a).acquire())).release());
+    await world.passOn(gpu(a).acquire());
     // Nothing was known of it: its CREATE came first.
     expect(world.requestsOn('gpu', before)).toEqual(['a create', 'a remove']);
     await time.settled(a.close());
@@ -210,8 +206,7 @@ describe('a semaphore', () => {
     // What was said of it stays, with nobody in it.
     expect(world.holders('gpu')).toEqual([]);
     expect(world.store.peek('gpu')).toBeDefined();
-    const third = await time.settled(gpu(c).acquire(), 1_000);
-    await time.settled(third.release());
+    await world.passOn(gpu(c).acquire(), 1_000);
     permits('limit=0 stated=3');
     expect(await time.settled(gpu(c).tryAcquire())).toBeUndefined();
   });

@@ -1,8 +1,7 @@
 import { expect, describe, it } from 'vitest';
 import { PARTITIONS, partitionOf } from '../../src/lock-server/server/messages.ts';
 import { deleteSessions, must } from './world/helpers.ts';
-import { SERVICE, acquire, client, crash, serve } from './world/lock-servers.ts';
-import { World } from './world/world.ts';
+import { SERVICE, ServerWorld, acquire } from './world/lock-servers.ts';
 
 /** One lock in each partition. */
 const LOCKS = Array.from({ length: PARTITIONS }, (_, partition) =>
@@ -13,23 +12,25 @@ const LOCKS = Array.from({ length: PARTITIONS }, (_, partition) =>
   ),
 );
 
+/** Those of them that the first server has. */
+function ofFirst({ store }: ServerWorld): string[] {
+  return LOCKS.filter((_, partition) => {
+    const owner = store.peek(`${SERVICE}.server.shard-${String(partition)}`);
+    return owner?.spec?.holderIdentity?.startsWith('first-') === true;
+  });
+}
+
 it('a lock server that ends hands over one part after the other, and serves the rest meanwhile', async () => {
-  const { world, time, a } = new World();
-  const first = serve(world, 'first');
-  serve(world, 'second');
-  await time.advance(5_000);
-  const ofFirst = (): string[] =>
-    LOCKS.filter((_, partition) => {
-      const owner = world.store.peek(`${SERVICE}.server.shard-${String(partition)}`);
-      return owner?.spec?.holderIdentity?.startsWith('first-') === true;
-    });
-  const last = must(ofFirst().at(-1));
-  await time.settled((await time.settled(acquire(a, last))).release());
+  const { world, time, a } = new ServerWorld();
+  const first = world.serve('first');
+  await world.serveFor('second', 5_000);
+  const last = must(ofFirst(world).at(-1));
+  await world.passOn(acquire(a, last));
   first.handOver();
-  await time.runUntil(() => ofFirst().length < PARTITIONS / 2, 1_000);
+  await time.runUntil(() => ofFirst(world).length < PARTITIONS / 2, 1_000);
   await time.settled(acquire(a, last), 20);
-  expect(ofFirst()).toContain(last);
-  await time.runUntil(() => ofFirst().length === 0, 500);
+  expect(ofFirst(world)).toContain(last);
+  await time.runUntil(() => ofFirst(world).length === 0, 500);
 });
 
 describe('a lock server whose Pod is deleted by force', () => {
@@ -39,22 +40,20 @@ describe('a lock server whose Pod is deleted by force', () => {
   ])(
     'is followed at once if its session goes %s the kubelet tells it to end, and so is one that has just begun',
     async (_, collectedAfter, toldAfter) => {
-      const { world, time, a } = new World();
-      const [first, second] = [serve(world, 'first'), serve(world, 'second')];
-      serve(world, 'third');
-      await time.advance(5_000);
+      const { world, time, a } = new ServerWorld();
+      const [first, second] = [world.serve('first'), world.serve('second')];
+      await world.serveFor('third', 5_000);
       const held = await time.settled(Promise.all(LOCKS.map((lock) => acquire(a, lock))));
-      crash(world, first);
+      world.crash(first);
       await time.advance(500);
-      serve(world, 'fourth');
-      await time.advance(100);
+      await world.serveFor('fourth', 100);
       const deletedAt = time.now;
       time.schedule(collectedAfter, () => deleteSessions(world, second.process));
       time.schedule(toldAfter, () => second.handOver());
       time.schedule(toldAfter + 2_000, () => second.process.crash());
       // The one that has just begun rests for two seconds before it takes parts over from others.
       await time.advance(1_000);
-      const others = LOCKS.map((lock) => acquire(client(world, `c-${lock}`), lock));
+      const others = LOCKS.map((lock) => acquire(world.client(`c-${lock}`), lock));
       await time.settled(Promise.all(held.map((one) => one.release())));
       await time.settled(Promise.all(others), 200);
       expect(time.now - deletedAt).toBeLessThan(1_500);
@@ -65,8 +64,8 @@ describe('a lock server whose Pod is deleted by force', () => {
   );
 
   it('has released its part before it is killed, although the next one is too busy to ask for it', async () => {
-    const { world, time, a } = new World();
-    const [first, second] = [serve(world, 'first'), serve(world, 'second')];
+    const { world, time, a } = new ServerWorld();
+    const [first, second] = [world.serve('first'), world.serve('second')];
     await time.advance(5_000);
     second.process.host.pause();
     first.handOver();
@@ -77,15 +76,11 @@ describe('a lock server whose Pod is deleted by force', () => {
   });
 
   it('answers nobody when others may own its part of the locks', async () => {
-    const { world, time, connections, a, b } = new World();
-    const [first, second] = [serve(world, 'first'), serve(world, 'second')];
+    const { world, time, connections, a, b } = new ServerWorld();
+    const [first, second] = [world.serve('first'), world.serve('second')];
     connections.apart.push([a.host, first.process.host], [b.host, second.process.host]);
     await time.advance(5_000);
-    const isOfFirst = (lock: string): boolean => {
-      const owner = world.store.peek(`${SERVICE}.server.shard-${String(partitionOf(lock))}`);
-      return owner?.spec?.holderIdentity?.startsWith('first-') === true;
-    };
-    const [lock, other] = LOCKS.filter(isOfFirst);
+    const [lock, other] = ofFirst(world);
     await time.settled(acquire(b, other));
     deleteSessions(world, first.process);
     await time.settled(acquire(a, lock), 100);

@@ -2,26 +2,19 @@ import { describe, expect, it } from 'vitest';
 import type { Held } from '../../src/lock/held.ts';
 import type { ToldLock } from '../../src/lock-server/server/questions.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
-import { must, on, sleep } from './world/helpers.ts';
+import { deleteSessions, must, on, sleep } from './world/helpers.ts';
 import {
   LOCK,
   PARTITION,
   SERVICE,
+  ServerWorld,
   TURN_MS,
   acquire,
-  blank,
-  client,
-  cutOff,
-  removeList,
-  serve,
-  untilNext,
-  crash,
+  awaited,
   occupied,
-  breakAll,
   served,
 } from './world/lock-servers.ts';
 import type { Pipe } from '../sim/world/connections.ts';
-import { World } from './world/world.ts';
 
 describe('a lock server', () => {
   it('counts a client for a ttl after its last message', async () => {
@@ -29,89 +22,77 @@ describe('a lock server', () => {
     // What an earlier owner may have promised is over.
     await time.advance(20_000);
     const held = await time.settled(acquire(a));
-    cutOff(world, a);
-    await untilNext(world, held, acquire(b));
+    world.cutOff(a);
+    await world.untilNext(held, acquire(b));
   });
 
   it('counts a client for as long as any server before has promised', async () => {
     const { world, time, first, a, b, held } = await occupied({ ttl: 16 });
     const next = acquire(b);
-    const second = serve(world, 'second', { ttl: 2 });
+    const second = world.serve('second', { ttl: 2 });
     await time.advance(3_000);
     first.handOver();
     await time.advance(2_000);
-    cutOff(world, a);
-    serve(world, 'third', { ttl: 2 });
+    world.cutOff(a);
+    world.serve('third', { ttl: 2 });
     await time.advance(2_000);
     second.handOver();
-    await untilNext(world, held, next);
+    await world.untilNext(held, next);
   });
 
   it('takes a client whose session is missing for alive', async () => {
-    const { world, time, store, a, b, held } = await occupied();
-    const next = acquire(b);
-    await time.advance(1_000);
-    cutOff(world, a);
+    const { world, a, held, next } = await awaited(1_000);
+    world.cutOff(a);
     // Otherwise it learns at once that its session is gone.
     a.host.cut = true;
-    breakAll(world, a);
-    for (const name of store.names().filter((one) => one.startsWith('a-')))
-      store.removeByHand(name);
-    await untilNext(world, held, next);
+    world.breakAll(a);
+    deleteSessions(world, a);
+    await world.untilNext(held, next);
   });
 
   it('grants nothing after a crash while clients of the last owner may hold locks', async () => {
     const { world, time, first, a, b } = served();
     // The partition was handed over before, without any client.
     await time.advance(3_000);
-    const second = serve(world, 'second');
-    await time.advance(3_000);
+    const second = await world.serveFor('second', 3_000);
     first.handOver();
     await time.advance(3_000);
     const held = await time.settled(acquire(a));
     const next = acquire(b);
-    serve(world, 'third');
-    await time.advance(500);
-    cutOff(world, a);
-    crash(world, second);
-    await untilNext(world, held, next);
+    await world.serveFor('third', 500);
+    world.cutOff(a);
+    world.crash(second);
+    await world.untilNext(held, next);
   });
 
   it.each([
-    ['passes on whom it still awaits after a crash', () => undefined],
-    ['lists nobody if it does not know whom it awaits after a crash', removeList],
-  ])('%s', async (_, prepare) => {
+    ['passes on whom it still awaits after a crash', false],
+    ['lists nobody if it does not know whom it awaits after a crash', true],
+  ])('%s', async (_, isListLost) => {
     const { world, time, first, a, b, held } = await occupied();
     const next = acquire(b);
-    cutOff(world, a);
+    world.cutOff(a);
     await time.advance(100);
-    prepare(world);
-    crash(world, first);
-    const second = serve(world, 'second');
-    await time.advance(3_000);
-    serve(world, 'third');
-    await time.advance(500);
+    if (isListLost) world.removeList();
+    world.crash(first);
+    const second = await world.serveFor('second', 3_000);
+    await world.serveFor('third', 500);
     second.handOver();
-    await untilNext(world, held, next);
+    await world.untilNext(held, next);
   });
 
   it('waits after a handover for those who hold locks', async () => {
-    const { world, time, first, a, b, held } = await occupied();
-    const next = acquire(b);
-    await time.advance(500);
-    cutOff(world, a);
-    serve(world, 'second');
-    await time.advance(500);
+    const { world, first, a, held, next } = await awaited(500);
+    world.cutOff(a);
+    await world.serveFor('second', 500);
     first.handOver();
-    await untilNext(world, held, next);
+    await world.untilNext(held, next);
   });
 
   it('frees what a client leaves out when it says hello', async () => {
-    const { world, time, connections, a, b, held } = await occupied();
-    const next = acquire(b);
-    await time.advance(500);
-    cutOff(world, a);
-    breakAll(world, a);
+    const { world, time, connections, a, held, next } = await awaited(500);
+    world.cutOff(a);
+    world.breakAll(a);
     await time.advance(100);
     void held.release();
     connections.cutOff.clear();
@@ -119,28 +100,25 @@ describe('a lock server', () => {
   });
 
   it('repeats a grant that its client has not heard of', async () => {
-    const { world, time, connections, b, held } = await occupied();
-    const next = acquire(b);
-    await time.advance(500);
-    cutOff(world, b);
+    const { world, time, connections, b, held, next } = await awaited(500);
+    world.cutOff(b);
     await time.settled(held.release());
-    breakAll(world, b);
+    world.breakAll(b);
     connections.cutOff.clear();
     await time.settled(next, 5_000);
   });
 
   it('grants nothing while it writes down for the next one who has which lock', async () => {
     const { world, time, first, a, b } = served();
-    await time.settled((await time.settled(acquire(a))).release());
-    serve(world, 'second');
-    await time.advance(1_500);
+    await world.passOn(acquire(a));
+    await world.serveFor('second', 1_500);
     world.injectEach(on('first', 'replace', PARTITION), { kind: 'slow', there: 1, back: 1_000 });
     first.handOver();
     await time.advance(TURN_MS + 100);
     let held: Held | undefined;
     void acquire(a).then((it) => (held = it));
     await time.advance(100);
-    cutOff(world, a);
+    world.cutOff(a);
     await time.settled(acquire(b), 30_000);
     expect(held?.valid ?? false).toBe(false);
   });
@@ -157,10 +135,9 @@ describe('a lock server', () => {
       await its.release();
     };
     const waiting = take(b);
-    const late = client(world, 'late');
-    await time.settled((await time.settled(acquire(late, 'other'))).release());
-    serve(world, 'second');
-    await time.advance(1_500);
+    const late = world.client('late');
+    await world.passOn(acquire(late, 'other'));
+    await world.serveFor('second', 1_500);
     first.handOver();
     for (const connection of connections.openOf(b.host)) connection.hold(TURN_MS + 400);
     await time.advance(TURN_MS + 50);
@@ -194,8 +171,7 @@ describe('a lock server', () => {
   it('grants later fences than the last one, whose clock was ahead', async () => {
     const { world, time, first, b, held } = await occupied({ skew: 3_600_000 });
     await time.settled(held.release());
-    serve(world, 'second');
-    await time.advance(3_000);
+    await world.serveFor('second', 3_000);
     first.handOver();
     await time.advance(3_000);
     expect((await time.settled(acquire(b))).fence).toBeGreaterThan(held.fence);
@@ -212,10 +188,10 @@ describe('a lock server', () => {
 
 describe('a client of lock servers', () => {
   it('relies on an answer from when it asked', async () => {
-    const { world, connections, time } = new World();
+    const { world, connections, time } = new ServerWorld();
     // Clocks that are off use up the rest of the ttl.
-    serve(world, 'server', { rate: 1.1 });
-    const [a, b] = [client(world, 'a', { rate: 0.9 }), client(world, 'b')];
+    world.serve('server', { rate: 1.1 });
+    const [a, b] = [world.client('a', { rate: 0.9 }), world.client('b')];
     const held = await time.settled(acquire(a));
     const next = acquire(b);
     await time.advance(20_000);
@@ -224,14 +200,13 @@ describe('a client of lock servers', () => {
     await time.runUntil(() => answer() !== undefined, 5_000);
     answer()?.hold(2_000);
     await time.advance(2_300);
-    cutOff(world, a);
-    await untilNext(world, held, next);
+    world.cutOff(a);
+    await world.untilNext(held, next);
   });
 
   it('relies on answers of no other server than the one that has the lock', async () => {
     const { world, time, connections, first, a } = served();
-    const second = serve(world, 'second');
-    await time.advance(20_000);
+    const second = await world.serveFor('second', 20_000);
     const held = await time.settled(acquire(a));
     const shard = PARTITION.replace('partition', 'shard');
     const session = must(world.store.peek(shard)).spec?.holderIdentity ?? '';
@@ -245,7 +220,7 @@ describe('a client of lock servers', () => {
   it('has lost for good what no server has confirmed in time', async () => {
     const { world, time, connections, a, held } = await occupied();
     await time.advance(1_000);
-    cutOff(world, a);
+    world.cutOff(a);
     // The server still counts it.
     await time.runUntil(() => !held.valid, 12_000);
     connections.cutOff.clear();
@@ -255,15 +230,13 @@ describe('a client of lock servers', () => {
 
   it('relies on nothing without its session', async () => {
     // It counts clients for longer than their sessions live without a renewal.
-    const { world, time, a, b, held } = await occupied({ ttl: 600 });
-    const next = acquire(b);
-    await time.advance(500);
+    const { world, time, a, held, next } = await awaited(500, { ttl: 600 });
     a.host.pause();
     await time.advance(900_000);
     // As another process does that has seen no renewal for a ttl.
-    blank(world, a);
-    breakAll(world, a);
-    await untilNext(world, held, next);
+    world.blank(a);
+    world.breakAll(a);
+    await world.untilNext(held, next);
   });
 
   it('keeps a lock until the work under it has ended when it closes', async () => {
@@ -284,7 +257,7 @@ describe('a client of lock servers', () => {
   it('notices at once that somebody has revoked its session', async () => {
     const { world, time, a, held } = await occupied();
     await time.advance(60_000);
-    blank(world, a);
+    world.blank(a);
     await time.advance(1_000);
     expect(held.signal.reason).toMatchObject({ code: 'LOST' });
     expect((await time.settled(acquire(a))).valid).toBe(true);
@@ -293,17 +266,16 @@ describe('a client of lock servers', () => {
   it('knows without a timer that nobody has confirmed its locks in time', async () => {
     const { world, a, b, held } = await occupied();
     a.host.pause();
-    await untilNext(world, held, acquire(b));
+    await world.untilNext(held, acquire(b));
   });
 
   it('is told that a lock was taken from it while it was away', async () => {
     const { world, time, connections, first, a, b, held } = await occupied();
-    serve(world, 'second');
-    await time.advance(1_000);
+    await world.serveFor('second', 1_000);
     first.handOver();
     await time.advance(1_000);
-    cutOff(world, a);
-    breakAll(world, a);
+    world.cutOff(a);
+    world.breakAll(a);
     await take(world, b);
     await time.settled(acquire(b).then((it) => it.release()));
     connections.cutOff.clear();
@@ -312,9 +284,7 @@ describe('a client of lock servers', () => {
   });
 
   it('is given no lock that was taken away before it had learnt of it', async () => {
-    const { world, time, a, b, c, held: first } = await occupied();
-    const waiting = acquire(b);
-    await time.advance(5_000);
+    const { world, time, a, b, c, held: first, next: waiting } = await awaited(5_000);
     const next = acquire(c);
     await time.advance(1_000);
     // What was answered before counts no more when it goes on, and the server has not forgotten it yet.
@@ -333,12 +303,9 @@ describe('a client of lock servers', () => {
   });
 
   it('is given no lock by a server that has handed over since', async () => {
-    const { world, time, connections, first, a, b, held } = await occupied();
-    const waiting = acquire(b);
-    await time.advance(100);
-    const next = acquire(client(world, 'c'));
-    serve(world, 'second');
-    await time.advance(1_500);
+    const { world, time, connections, first, a, b, held, next: waiting } = await awaited(100);
+    const next = acquire(world.client('c'));
+    await world.serveFor('second', 1_500);
     const late = connections.openOf(b.host).find((it) => it.isOf(first.process.host));
     late?.hold(2_000);
     await time.settled(held.release());
@@ -356,7 +323,7 @@ describe('a client of lock servers', () => {
 });
 
 /** Somebody takes the lock by force, as `leasehold release` does. */
-async function take({ time }: World, by: ReturnType<typeof client>): Promise<void> {
+async function take({ time }: ServerWorld, by: VirtualProcess): Promise<void> {
   const name = LOCK;
   const locks = by.server(SERVICE);
   const told = (await time.settled(locks.query({ what: 'lock', name }, name))) as {

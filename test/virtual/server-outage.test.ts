@@ -1,6 +1,5 @@
 import { expect, it } from 'vitest';
-import { acquire, client, serve } from './world/lock-servers.ts';
-import { World } from './world/world.ts';
+import { ServerWorld, acquire } from './world/lock-servers.ts';
 
 const locks = Array.from({ length: 64 }, (_, number) => `order-${String(number)}`);
 
@@ -8,16 +7,15 @@ const locks = Array.from({ length: 64 }, (_, number) => `order-${String(number)}
 it.each([0, 500, 1_000, 1_500, 2_000])(
   'no lock is lost when all servers die without proof and others start 4 s later, %i ms after a heartbeat',
   async (later) => {
-    const world = new World();
-    const { time } = world;
-    const old = ['a', 'b', 'c'].map((name) => serve(world, name));
-    const holder = client(world, 'holder');
+    const { world, time } = new ServerWorld();
+    const old = ['a', 'b', 'c'].map((name) => world.serve(name));
+    const holder = world.client('holder');
     await time.advance(5_000);
     const held = await time.settled(Promise.all(locks.map((lock) => acquire(holder, lock))), 5_000);
     await time.advance(10_000 + later);
     for (const { process } of old) process.crash();
     await time.advance(4_000);
-    for (const name of ['d', 'e', 'f']) serve(world, name);
+    for (const name of ['d', 'e', 'f']) world.serve(name);
     await time.advance(15_000);
     expect(held.filter(({ valid }) => valid)).toHaveLength(locks.length);
   },

@@ -1,11 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import type { OwnedShard } from '../../src/teams/tending.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
-import { FORBIDDEN, on, rejection, sleep, must } from './world/helpers.ts';
+import { FORBIDDEN, TTL, on, rejection, sleep, must } from './world/helpers.ts';
 import { World } from './world/world.ts';
 import { firstAbort } from '../../src/base/abort.ts';
-
-const TTL = 15_000;
 
 /** Who works on which shard, as the works themselves say. */
 class Floor {
@@ -62,8 +60,10 @@ class Floor {
     );
   }
 
-  get isComplete(): boolean {
-    return this.owners().every((owner) => owner !== undefined);
+  /** Fails if a shard has no owner after so many milliseconds. */
+  async expectCompleteAfter(duration: number): Promise<void> {
+    await this.world.time.advance(duration);
+    expect(this.owners()).not.toContain(undefined);
   }
 
   async #work(process: VirtualProcess, owned: OwnedShard, stopsAfter: number): Promise<void> {
@@ -100,8 +100,7 @@ async function started(count: number, ...names: readonly string[]) {
   const { world, time } = new World();
   const floor = new Floor(world, count);
   const members = names.map((name) => floor.enter(name));
-  await time.advance(5_000 + count * 20);
-  expect(floor.isComplete).toBe(true);
+  await floor.expectCompleteAfter(5_000 + count * 20);
   return { world, time, floor, members, a: must(members[0]) };
 }
 
@@ -112,8 +111,7 @@ describe('shards', () => {
     expect(floor.starts).toBe(10);
     await time.settled(floor.leave(a), 5_000);
     expect(floor.loads()).toEqual({});
-    await time.settled(a.close());
-    expect(world.store.names()).toEqual([]);
+    await world.closeAll(a);
   });
 
   it('are spread among those who start together, few of them moved on the way', async () => {
@@ -124,12 +122,11 @@ describe('shards', () => {
   });
 
   it('go to who joins by a handover each: no other moves, and none is idle for long', async () => {
-    const { time, floor } = await started(60, 'a', 'b', 'c');
+    const { floor } = await started(60, 'a', 'b', 'c');
     const before = floor.owners();
     floor.starts = 0;
     floor.enter('d');
-    await time.advance(10_000);
-    expect(floor.isComplete).toBe(true);
+    await floor.expectCompleteAfter(10_000);
     const moved = floor.owners().filter((owner, shard) => owner !== before[shard]);
     expect(new Set(moved)).toEqual(new Set(['d']));
     expect(moved.length).toBeGreaterThan(8);
@@ -146,8 +143,7 @@ describe('shards', () => {
     const before = floor.owners();
     floor.starts = 0;
     await time.settled(floor.leave(a), 9_000);
-    await time.advance(2_000);
-    expect(floor.isComplete).toBe(true);
+    await floor.expectCompleteAfter(2_000);
     const stayed = before.filter(
       (owner, shard) => owner !== 'a' && owner === floor.owners()[shard],
     );
@@ -162,8 +158,7 @@ describe('shards', () => {
       members.push(floor.enter(name));
       await time.advance(4_000);
       await time.settled(must(members.shift()).close(), 10_000);
-      await time.advance(2_000);
-      expect(floor.isComplete).toBe(true);
+      await floor.expectCompleteAfter(2_000);
     }
     expect(floor.longestIdle).toBeLessThan(60);
     expect(Object.keys(floor.loads()).sort()).toEqual(['a2', 'b2', 'c2']);
@@ -179,8 +174,7 @@ describe('shards', () => {
     const floor = new Floor(world, 1_000);
     const names = Array.from({ length: 20 }, (_, index) => `p${String(index)}`);
     const members = names.map((name) => floor.enter(name));
-    await time.advance(8_000);
-    expect(floor.isComplete).toBe(true);
+    await floor.expectCompleteAfter(8_000);
     expect(floor.starts).toBe(1_000);
     expect(Math.max(...Object.values(floor.loads()))).toBeLessThanOrEqual(60);
     const writes = world.requests.filter(({ verb }) => !['get', 'watch'].includes(verb));
@@ -191,8 +185,7 @@ describe('shards', () => {
     const [leaver] = members;
     floor.starts = 0;
     if (leaver) await time.settled(leaver.close(), 10_000);
-    await time.advance(2_000);
-    expect(floor.isComplete).toBe(true);
+    await floor.expectCompleteAfter(2_000);
     const its = before.filter((owner) => owner === 'p0').length;
     expect(floor.starts).toBeLessThanOrEqual(its + 5);
     expect(floor.longestIdle).toBeLessThan(50);
@@ -204,8 +197,7 @@ describe('shards', () => {
     floor.enter('a');
     await time.advance(1_200);
     for (const name of ['b', 'c', 'd', 'e']) floor.enter(name);
-    await time.advance(2_500);
-    expect(floor.isComplete).toBe(true);
+    await floor.expectCompleteAfter(2_500);
     expect(Object.keys(floor.loads())).toHaveLength(5);
   });
 
@@ -216,27 +208,24 @@ describe('shards', () => {
   });
 
   it('of one that crashed are taken over after its ttl, and no others move', async () => {
-    const { time, floor, a } = await started(30, 'a', 'b', 'c');
+    const { floor, a } = await started(30, 'a', 'b', 'c');
     const before = floor.owners();
     a.crash();
     floor.died(a);
-    await time.advance(TTL + 4_000);
-    expect(floor.isComplete).toBe(true);
+    await floor.expectCompleteAfter(TTL + 4_000);
     for (const [shard, owner] of before.entries()) {
       if (owner !== 'a') expect(floor.owners()[shard]).toBe(owner);
     }
   });
 
   it('of one that is paused past its ttl are taken over, and it comes back as a new member', async () => {
-    const { time, floor, a } = await started(30, 'a', 'b', 'c');
+    const { floor, a } = await started(30, 'a', 'b', 'c');
     a.host.pause();
     floor.died(a);
-    await time.advance(2 * TTL);
-    expect(floor.isComplete).toBe(true);
+    await floor.expectCompleteAfter(2 * TTL);
     expect(floor.loads().a).toBeUndefined();
     a.host.resume();
-    await time.advance(10_000);
-    expect(floor.isComplete).toBe(true);
+    await floor.expectCompleteAfter(10_000);
     expect(floor.loads().a).toBeGreaterThan(4);
     expect(floor.reasons).toContainEqual(expect.objectContaining({ code: 'LOST' }));
   });
@@ -250,8 +239,7 @@ describe('shards', () => {
     floor.enter('c');
     await time.advance(60_000);
     heal();
-    await time.advance(60_000);
-    expect(floor.isComplete).toBe(true);
+    await floor.expectCompleteAfter(60_000);
     expect(Object.keys(floor.loads()).sort()).toEqual(['a', 'b', 'c']);
   });
 
@@ -329,9 +317,8 @@ describe('shards', () => {
 
   it('wait for those who count them in another way', async () => {
     const { world, time, floor, a } = await started(6, 'a');
-    const b = world.process('b');
     const begun: number[] = [];
-    void b.shards.shards('orders', { count: 12 }).run(({ shard, signal }) => {
+    void world.b.shards.shards('orders', { count: 12 }).run(({ shard, signal }) => {
       begun.push(shard);
       return firstAbort(signal);
     });
@@ -346,13 +333,10 @@ describe('shards', () => {
   it('stop at once where those who count them in another way came first', async () => {
     const { world, time, floor, a } = await started(6, 'a');
     const begun: number[] = [];
-    void world
-      .process('b')
-      .shards.shards('orders', { count: 2 })
-      .run(({ shard, signal }) => {
-        begun.push(shard);
-        return firstAbort(signal);
-      });
+    void world.b.shards.shards('orders', { count: 2 }).run(({ shard, signal }) => {
+      begun.push(shard);
+      return firstAbort(signal);
+    });
     await time.advance(100);
     floor.enter('c');
     await time.advance(10_000);
@@ -381,11 +365,8 @@ describe('shards', () => {
     const a = floor.enter('a');
     await time.advance(2_500);
     expect(floor.loads().a).toBeLessThan(200);
-    await time.advance(5_000);
-    expect(floor.isComplete).toBe(true);
-    const before = world.requests.length;
-    await time.advance(60_000);
-    const idle = world.requests.slice(before).filter(({ name }) => !name.startsWith('a-'));
+    await floor.expectCompleteAfter(5_000);
+    const idle = (await world.sentWithin(60_000)).filter(({ name }) => !name.startsWith('a-'));
     // A look at the group a minute.
     expect(idle.map(({ verb, name }) => `${verb} ${name}`)).toEqual(['get orders.members']);
     await time.settled(floor.leave(a), 20_000);
@@ -418,22 +399,20 @@ describe('shards', () => {
   });
 
   it('fails if it may not join', async () => {
-    const { world, time } = new World();
+    const { world, time, a } = new World();
     world.injectEach(({ name }) => name === 'orders.members', FORBIDDEN);
-    const a = world.process('a');
     const running = rejection(a.shards.shards('orders', { count: 2 }).run(() => undefined));
     expect(await time.settled(running)).toMatchObject({ code: 'FORBIDDEN' });
   });
 
   it('is handed over once although the answer to that was lost', async () => {
-    const { world, time, floor } = await started(6, 'a');
+    const { world, floor } = await started(6, 'a');
     const lost = on('a', 'replace');
     world.injectEach((request) => lost(request) && request.name.startsWith('orders.shard-'), {
       kind: 'lose-answer',
     });
     floor.enter('b');
-    await time.advance(40_000);
-    expect(floor.isComplete).toBe(true);
+    await floor.expectCompleteAfter(40_000);
     expect(floor.loads().b).toBeGreaterThan(1);
   });
 });

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { firstAbort } from '../../src/base/abort.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
-import { endOf, sleep } from './world/helpers.ts';
+import { FAILS, endOf, on, sleep } from './world/helpers.ts';
+import { locked } from './world/locked.ts';
 import { World } from './world/world.ts';
 
 /** Work that takes `winding` milliseconds to stop once it is told. */
@@ -29,11 +30,8 @@ const WORKS: Record<string, Run> = {
 
 describe('closing a client', () => {
   it('ends, with few requests, although the API server answers reads and fails all writes', async () => {
-    const { world, time, a } = new World();
-    await time.settled(a.acquire('x'));
-    world.inject(({ verb }) =>
-      verb === 'get' || verb === 'watch' ? undefined : { kind: 'fail', status: 500, done: false },
-    );
+    const { world, time, a } = await locked();
+    world.injectEach(({ verb }) => verb !== 'get' && verb !== 'watch', FAILS);
     const before = world.requests.length;
     await time.settled(a.close(), 60_000);
     expect(world.requests.length - before).toBeLessThan(200);
@@ -41,9 +39,7 @@ describe('closing a client', () => {
 
   it('leaves no session behind that was being created', async () => {
     const { world, time, a } = new World();
-    world.inject(({ verb }) =>
-      verb === 'create' ? { kind: 'slow', there: 100, back: 100 } : undefined,
-    );
+    world.injectEach(on('a', 'create'), { kind: 'slow', there: 100, back: 100 });
     const waiting = endOf(a.acquire('x'));
     await time.advance(150);
     await time.settled(a.close());
@@ -83,8 +79,7 @@ describe('closing a client', () => {
     });
     expect(await time.settled(working)).toMatchObject({ code: 'CLOSED' });
     await expect(election.acquire()).rejects.toMatchObject({ code: 'CLOSED' });
-    await time.settled(a.close());
-    expect(world.store.names()).toEqual([]);
+    await world.closeAll(a);
   });
 
   it('keeps the lock of work that has called it until that has ended', async () => {
@@ -190,10 +185,7 @@ describe('closing a client', () => {
               await a.downgrade('x', writing);
               await closing();
             });
-      await time.settled(
-        working.catch(() => undefined),
-        10_000,
-      );
+      await time.settled(endOf(working), 10_000);
       await time.settled(a.close(), 1_000);
     },
   );

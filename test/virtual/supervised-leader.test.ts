@@ -38,11 +38,7 @@ describe('a leader that dies under a supervisor', () => {
 
   it('is followed at once though its first request was still on its way', async () => {
     const { world, time } = new SupervisedWorld();
-    world.injectEach(({ process, verb }) => process === 'a' && verb === 'create', {
-      kind: 'late',
-      after: 1_000,
-      lands: 60,
-    });
+    world.injectEach(on('a', 'create'), { kind: 'late', after: 1_000, lands: 60 });
     void candidateOf(world.a).lead();
     await time.advance(20);
     expect(world.store.peek('controller')).toBeUndefined();

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { FAULTS, on, rejection, sessionOf, sessionsIn } from './world/helpers.ts';
+import { contended, locked } from './world/locked.ts';
 import { SupervisedWorld } from './world/supervised.ts';
 
 describe('what a process announces', () => {
   it('is its session and each attempt until that has left its lock, and in the end nothing', async () => {
-    const { a, notebook, time } = new SupervisedWorld();
-    const held = await time.settled(a.acquire('x'));
+    const { a, notebook, time, held } = await locked({ world: new SupervisedWorld() });
     expect(notebook.read()).toMatchObject([{ ttl: 15, attempts: [{ lock: 'x' }] }]);
     await time.settled(held.release());
     expect(notebook.read()).toMatchObject([{ attempts: [] }]);
@@ -17,8 +17,7 @@ describe('what a process announces', () => {
 
 describe('a process that dies under a supervisor', () => {
   it('passes its locks on without any ttl, and leaves nothing behind', async () => {
-    const { world, time, a, b } = new SupervisedWorld();
-    const first = await time.settled(a.acquire('x'));
+    const { world, time, a, b, held: first } = await locked({ world: new SupervisedWorld() });
     await time.settled(a.acquire('y'));
     const waiting = b.acquire('x');
     await time.advance(50);
@@ -30,8 +29,7 @@ describe('a process that dies under a supervisor', () => {
   });
 
   it('passes a lock on by one request, as it has last seen who waits', async () => {
-    const { world, time, a } = new SupervisedWorld();
-    await time.settled(a.acquire('x'));
+    const { world, time } = await locked({ world: new SupervisedWorld() });
     await time.advance(1_500);
     const waiting = world.process('b').acquire('x');
     await time.advance(200);
@@ -46,8 +44,7 @@ describe('a process that dies under a supervisor', () => {
   });
 
   it('passes it on to whoever came in the last moment, too', async () => {
-    const { world, time, a } = new SupervisedWorld();
-    await time.settled(a.acquire('x'));
+    const { world, time } = await locked({ world: new SupervisedWorld() });
     await time.advance(2_000);
     const waiting = world.process('b').acquire('x');
     await time.advance(50);
@@ -56,8 +53,7 @@ describe('a process that dies under a supervisor', () => {
   });
 
   it('leaves a lock alone that was taken from it, and is another one now', async () => {
-    const { world, time, a } = new SupervisedWorld();
-    await time.settled(a.acquire('x'));
+    const { world, time, a } = await locked({ world: new SupervisedWorld() });
     await time.advance(1_500);
     a.crash();
     world.store.removeByHand('x');
@@ -69,10 +65,7 @@ describe('a process that dies under a supervisor', () => {
   });
 
   it.each([1, 2, 3])('is reclaimed where the cache is %i changes behind', async (lag) => {
-    const { world, time, b } = new SupervisedWorld();
-    await time.settled(world.a.acquire('x'));
-    const waiting = b.acquire('x');
-    await time.advance(50);
+    const { world, time, waiting } = await contended(50, { world: new SupervisedWorld() });
     world.cacheLag = lag;
     expect(await time.settled(world.die())).toEqual([{ locks: 1, passedOn: 1 }]);
     await time.settled(waiting, 5);
@@ -80,11 +73,7 @@ describe('a process that dies under a supervisor', () => {
   });
 
   it('keeps its hands off what it no longer holds, where the cache is behind', async () => {
-    const { world, time, a } = new SupervisedWorld();
-    const held = await time.settled(a.acquire('x'));
-    const b = world.process('b');
-    const waiting = b.acquire('x');
-    await time.advance(50);
+    const { world, time, held, waiting } = await contended(50, { world: new SupervisedWorld() });
     world.cacheLag = 1;
     void held.release();
     await time.advance(3);
@@ -109,10 +98,7 @@ describe('a process that dies under a supervisor', () => {
 
   it.each(FAULTS)('is revoked whatever becomes of a request: %o', async (fault) => {
     for (const verb of ['patch', 'get', 'replace'] as const) {
-      const { world, time, b } = new SupervisedWorld();
-      await time.settled(world.a.acquire('x'));
-      const waiting = b.acquire('x');
-      await time.advance(50);
+      const { world, time, waiting } = await contended(50, { world: new SupervisedWorld() });
       world.injectOnce(on('supervisor', verb), fault);
       await time.settled(world.die());
       await time.settled(waiting, 100);
@@ -123,8 +109,7 @@ describe('a process that dies under a supervisor', () => {
   });
 
   it('cannot renew any more by a request that was on its way', async () => {
-    const { world, time } = new SupervisedWorld();
-    await time.settled(world.a.acquire('x'));
+    const { world, time } = await locked({ world: new SupervisedWorld() });
     world.injectOnce(on('a', 'replace'), { kind: 'slow', there: 2_000, back: 1 });
     await time.runUntil(
       () => world.requests.some(on('a', 'replace')),
@@ -169,8 +154,7 @@ describe('a process that dies under a supervisor', () => {
   );
 
   it.each([true, false])('whose session is gone already, made anew: %s', async (anew) => {
-    const { world, time } = new SupervisedWorld();
-    await time.settled(world.a.acquire('x'));
+    const { world, time } = await locked({ world: new SupervisedWorld() });
     const session = sessionOf(world, 'a');
     world.store.removeByHand(session.metadata.name);
     const { uid: _, resourceVersion: __, ...metadata } = session.metadata;
@@ -183,13 +167,8 @@ describe('a process that dies under a supervisor', () => {
   });
 
   it('is left to its ttl when the API server stays away', async () => {
-    const { world, time, b } = new SupervisedWorld();
-    await time.settled(world.a.acquire('x'));
-    const waiting = b.acquire('x');
-    await time.advance(50);
-    const stop = world.injectEach((request) => request.process === 'supervisor', {
-      kind: 'unsent',
-    });
+    const { world, time, waiting } = await contended(50, { world: new SupervisedWorld() });
+    const stop = world.injectEach(on('supervisor'), { kind: 'unsent' });
     const dying = rejection(world.die());
     await time.advance(5_000);
     world.giveUp.abort();

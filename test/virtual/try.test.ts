@@ -1,11 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { Held } from '../../src/lock/held.ts';
-import type { Fault, SentRequest, Verb } from '../sim/world/network.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
-import { on, rejection } from './world/helpers.ts';
+import { FAILS, TTL, on, rejection } from './world/helpers.ts';
 import { World } from './world/world.ts';
-
-const TTL = 15_000;
 
 type Try = (process: VirtualProcess, signal?: AbortSignal) => Promise<Held | undefined>;
 
@@ -20,12 +17,6 @@ const kinds: [string, Try][] = [
 ];
 
 const UNREACHABLE = { code: 'API_UNREACHABLE' };
-
-/** The API server says that something went wrong, each time. */
-function failing(verb: Verb) {
-  return (sent: SentRequest): Fault | undefined =>
-    on('a', verb, 'x')(sent) ? { kind: 'fail', status: 500, done: false } : undefined;
-}
 
 describe.each(kinds)('a try to have %s', (_, tryAcquire) => {
   it('is over when its signal aborts, and gives back what it gets afterwards', async () => {
@@ -52,7 +43,7 @@ describe.each(kinds)('a try to have %s', (_, tryAcquire) => {
 
   it('ends with an error where it is free and cannot be had', async () => {
     const { world, time, a, b } = new World();
-    const stop = world.inject(failing('create'));
+    const stop = world.injectEach(on('a', 'create', 'x'), FAILS);
     expect(await time.settled(rejection(tryAcquire(a)), TTL)).toMatchObject(UNREACHABLE);
     stop();
     await time.settled(b.acquire('x'), TTL);
@@ -61,13 +52,11 @@ describe.each(kinds)('a try to have %s', (_, tryAcquire) => {
   it('leaves its entry to be found dead where the session was lost before the answer came', async () => {
     const { world, time, a, b } = new World();
     // So that there is a session.
-    await time.settled((await time.settled(a.acquire('y'))).release());
+    await world.passOn(a.acquire('y'));
     world.injectOnce(on('a', 'create', 'x'), { kind: 'slow', there: 10, back: 10 });
     const trying = tryAcquire(a);
     await time.advance(15);
-    a.host.pause();
-    await time.advance(2 * TTL);
-    a.host.resume();
+    await world.standstill(a, 2 * TTL);
     expect(await time.settled(trying, TTL)).toBeUndefined();
     // The next session begins, and the lost one is left blank: proof at once. Deleted it would be one a ttl later.
     await time.settled(a.acquire('y'), TTL);
@@ -80,7 +69,7 @@ describe.each(kinds.slice(1))('a try to have %s beside others', (_, tryAcquire) 
   it('ends with an error where there is room and it cannot be had', async () => {
     const { world, time, a, b } = new World();
     const other = await time.settled(tryAcquire(b));
-    const stop = world.inject(failing('replace'));
+    const stop = world.injectEach(on('a', 'replace', 'x'), FAILS);
     expect(await time.settled(rejection(tryAcquire(a)), TTL)).toMatchObject(UNREACHABLE);
     stop();
     await time.settled(other?.release() ?? Promise.resolve());

@@ -1,12 +1,11 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { Leasehold } from '../../src/api/leasehold.ts';
+import { firstAbort } from '../../src/base/abort.ts';
 import type { WatchDialect } from '../../src/testing/api-server/watches.ts';
 import { DirectNetwork } from '../../src/testing/virtual/direct-network.ts';
 import { TestProcess } from '../../src/testing/test-process.ts';
 import { LEASES, Served } from '../unit/api-server-served.ts';
-import { rejection } from './world/helpers.ts';
-
-const TTL = 15_000;
+import { TTL, collected, rejection } from './world/helpers.ts';
 
 /** Something that one process holds and the next one waits for. */
 interface Held {
@@ -166,10 +165,7 @@ describe.each<[WatchDialect, Most]>([
     const group = next.leasehold.group('x');
     await served.time.settled(group.join());
     const third = process('third');
-    const seen: number[] = [];
-    void (async () => {
-      for await (const { members } of group.observe()) seen.push(members.length);
-    })();
+    const seen = collected(group.observe(), ({ members }) => members.length);
     await served.time.advance(30_000);
     const joined = await served.time.settled(third.leasehold.group('x').join());
     await served.time.settled(first.leasehold.group('x').join());
@@ -201,7 +197,7 @@ describe.each<[WatchDialect, Most]>([
       working.set(name, own);
       const work = async ({ shard, signal }: { shard: number; signal: AbortSignal }) => {
         own.add(shard);
-        await new Promise((resolve) => signal.addEventListener('abort', resolve));
+        await firstAbort(signal);
         own.delete(shard);
       };
       void leasehold.shards('x', { count: 4 }).run(work);

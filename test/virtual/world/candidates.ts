@@ -35,10 +35,28 @@ export function leaseOf({ store }: World): Lease {
   return must(store.peek('controller'));
 }
 
-/** Candidate `a` leads, and `b` does not stand yet. */
-export async function led(world = new World()) {
+/** Candidate `a` is the only one, and does not stand yet. */
+export function alone(options?: ElectionOptions) {
+  const { world, time } = new World();
+  return { world, time, ...candidate(world, 'a', options) };
+}
+
+/** Candidates `a`, with these options, and `b` do not stand yet. */
+export function unled(options?: ElectionOptions, world = new World()) {
   const { time, store } = world;
-  const [a, b] = [candidate(world, 'a'), candidate(world, 'b')];
-  const term = await time.settled(a.lead());
-  return { world, time, store, a, b, term };
+  return { world, time, store, a: candidate(world, 'a', options), b: candidate(world, 'b') };
+}
+
+/** Candidate `a` leads, and `b` does not stand yet. */
+export async function led(world?: World) {
+  const given = unled({}, world);
+  return { ...given, term: await given.time.settled(given.a.lead()) };
+}
+
+/** The same, but `b` has stood for so many milliseconds. */
+export async function contested(stoodFor: number) {
+  const given = await led();
+  const waiting = given.b.lead();
+  await given.time.advance(stoodFor);
+  return { ...given, waiting };
 }

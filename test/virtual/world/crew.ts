@@ -3,7 +3,6 @@ import type { OnceOptions } from '../../../src/schedule/options.ts';
 import type { ProcessOptions, VirtualProcess } from '../../sim/world/process.ts';
 import type { World } from './world.ts';
 
-export const MINUTE = 60_000;
 /** Virtual time begins 20 s after a full minute. */
 export const UNTIL_FIRST_MS = 20_000;
 export const EVERY_MINUTE: OnceOptions = { every: '1m', atMost: '30s' };
@@ -45,6 +44,12 @@ export class Crew {
 
   get ticks(): string[] {
     return this.done.map(({ tick }) => tick);
+  }
+
+  /** The ticks that have been run after so many more milliseconds. */
+  async ticksAfter(duration: number): Promise<string[]> {
+    await this.world.time.advance(duration);
+    return this.ticks;
   }
 
   annotation(

@@ -3,8 +3,15 @@ import type { Fault, SentRequest, Verb } from '../../sim/world/network.ts';
 import type { VirtualProcess } from '../../sim/world/process.ts';
 import type { World } from './world.ts';
 
+/** Of a session, by default. */
+export const TTL = 15_000;
+export const MINUTE = 60_000;
+
+/** The API server fails, and has done nothing. */
+export const FAILS: Fault = { kind: 'fail', status: 500, done: false };
+
 /** As the API server answers who lacks a permission. */
-export const FORBIDDEN: Fault = { kind: 'refuse', status: 403, reason: 'Forbidden' };
+export const FORBIDDEN = { kind: 'refuse', status: 403, reason: 'Forbidden' } as const;
 
 /** What may become of a write that is done once, or never. */
 export const FAULTS: readonly Fault[] = [
@@ -25,18 +32,18 @@ export function sleep(world: World, delay: number): Promise<void> {
   return new Promise((resolve) => world.time.schedule(delay, resolve));
 }
 
-/** Matches the requests of one process on one Lease. */
-export function on(process: string, verb: Verb, name?: string) {
+/** Matches the requests of one process: all, those with one verb, or those on one Lease, too. */
+export function on(process: string, verb?: Verb, name?: string) {
   return (request: SentRequest): boolean =>
     request.process === process &&
-    request.verb === verb &&
+    (verb === undefined || request.verb === verb) &&
     (name === undefined || request.name === name);
 }
 
 /** What the guard of a namespace answers by one of its rules. */
 export function guardSays(rule: string): Fault {
   const message = `denied request: leasehold-guard/${rule}: held by another`;
-  return { kind: 'refuse', status: 403, reason: 'Forbidden', message };
+  return { ...FORBIDDEN, message };
 }
 
 /** The Lease, or what was found in it; fails when there is none. */
@@ -61,6 +68,15 @@ export function deleteSessions(world: World, { name }: VirtualProcess): void {
   for (const session of sessionsIn(world)) {
     if (session.startsWith(`${name}-`)) world.store.removeByHand(session);
   }
+}
+
+/** What `read` makes of each value, as the values come. */
+export function collected<T, R>(values: AsyncIterable<T>, read: (value: T) => R): R[] {
+  const seen: R[] = [];
+  void (async () => {
+    for await (const value of values) seen.push(read(value));
+  })();
+  return seen;
 }
 
 /** `done`, or the code of the error with which the promise was rejected. */
