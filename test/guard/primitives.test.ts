@@ -1,4 +1,5 @@
 import { beforeAll } from 'vitest';
+import type { Duration } from '../../src/index.ts';
 import { primitives } from '../real/primitives.ts';
 import { client } from '../real/world.ts';
 import { Guarded } from './guarded.ts';
@@ -14,9 +15,9 @@ beforeAll(async () => {
 
 primitives(() => {
   const { cluster, namespace } = guarded;
-  const join = async (name: string, ttl: `${number}s` = '60s') => {
+  const join = async (name: string, ttl: Duration) => {
     const { kubeconfig } = await guarded.pod(name);
     return client(cluster, namespace, { kubeconfig, ttl });
   };
-  return Promise.resolve({ cluster, namespace, join });
+  return { cluster, namespace, join };
 });

@@ -1,3 +1,4 @@
+import type { Duration } from '../../src/index.ts';
 import { useSharedFixture } from '../cli/fixture.ts';
 import { primitives } from './primitives.ts';
 import { client } from './world.ts';
@@ -6,7 +7,6 @@ const fixture = useSharedFixture();
 
 primitives(() => {
   const { cluster, namespace } = fixture();
-  const join = (identity: string, ttl: `${number}s` = '60s') =>
-    client(cluster, namespace, { identity, ttl });
-  return Promise.resolve({ cluster, namespace, join });
+  const join = (identity: string, ttl: Duration) => client(cluster, namespace, { identity, ttl });
+  return { cluster, namespace, join };
 });

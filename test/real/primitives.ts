@@ -1,49 +1,48 @@
 import { randomUUID } from 'node:crypto';
-import { beforeAll, describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, test } from 'vitest';
+import { pause } from '../../src/base/clock.ts';
 import { formatEntry } from '../../src/formats/entry.ts';
 import { HOLDER_PREFIX } from '../../src/formats/record.ts';
-import type { LeaseholdError, OwnedShard } from '../../src/index.ts';
-import type { ClusterAccess } from '../cluster/access.ts';
-import { leaseNames, leasePath, readLease, until, type Client } from './world.ts';
+import type { Duration, Leasehold, LeaseholdError, OwnedShard } from '../../src/index.ts';
+import { leaseNames, leasePath, readLease, type Requester } from './world.ts';
 
 /** A namespace, and processes that may use locks there. */
 interface Place {
-  readonly cluster: ClusterAccess;
+  readonly cluster: Requester;
   readonly namespace: string;
-  readonly join: (name: string, ttl?: `${number}s`) => Promise<Client>;
+  readonly join: (name: string, ttl: Duration) => Promise<{ leasehold: Leasehold }>;
 }
 
 /** What outlives its users, and the election, which is free. */
 const OUTLIVING = new Set(['imported', 'orders', 'phase', 'published']);
 
 /**
- * One life of each primitive, for what an API server, and its guard, have to accept, keep and tell. What else they do, and
- * what goes wrong, is in `test/virtual`.
+ * One life of each primitive, in virtual time, on the embedded and the real API server, and behind the guard. The other
+ * tests of `test/virtual` cover costs, timing and failures.
+ *
+ * @param settled - in virtual time: moves the time until the work is done
  */
-export function primitives(open: () => Promise<Place>): void {
+export function primitives(open: () => Place, settled = (work: Promise<unknown>) => work): void {
   let place: Place;
-  let a: Client;
-  let b: Client;
-  let c: Client;
+  let a: Leasehold;
+  let b: Leasehold;
+  let c: Leasehold;
   /** Only joins queues, behind all others. */
-  let late: Client;
+  let late: Leasehold;
 
   beforeAll(async () => {
-    place = await open();
-    const [one, two, three, four] = ['a', 'b', 'c', 'late'].map((name) => place.join(name));
-    [a, b, c, late] = (await Promise.all([one, two, three, four])) as [
-      Client,
-      Client,
-      Client,
-      Client,
-    ];
+    place = open();
+    [a, b, c, late] = await Promise.all([join('a'), join('b'), join('c'), join('late')]);
     return async () => {
-      await Promise.all([a, b, c, late].map(({ leasehold }) => leasehold.close()));
+      await settled(Promise.all([a, b, c, late].map((leasehold) => leasehold.close())));
       const left = await leaseNames(place.cluster, place.namespace);
       expect(left.filter((name) => !OUTLIVING.has(name))).toEqual([]);
     };
   });
 
+  const it = (name: string, body: () => Promise<void>) => test(name, () => settled(body()));
+  const join = async (name: string, ttl: Duration = '60s') =>
+    (await place.join(name, ttl)).leasehold;
   const lease = (name: string) => readLease(place.cluster, place.namespace, name);
 
   async function annotations(name: string, prefix: string): Promise<string[]> {
@@ -53,38 +52,35 @@ export function primitives(open: () => Promise<Place>): void {
 
   const holders = (name: string): Promise<string[]> => annotations(name, HOLDER_PREFIX);
 
-  function queued(name: string, count: number): Promise<string[]> {
-    return until(
-      () => annotations(name, 'queue.'),
-      (found) => found.length === count,
-    );
+  /** Looks until it is true, by the clock of the processes. The time limit of the test ends it. */
+  async function becomes(look: () => boolean | Promise<boolean>): Promise<void> {
+    while (!(await look())) await pause(a.clock, 50);
   }
 
-  /** Looks until it is true. */
-  function becomes(look: () => boolean | undefined): Promise<unknown> {
-    return until(() => Promise.resolve(look()), Boolean);
+  function queued(name: string, count: number): Promise<void> {
+    return becomes(async () => (await annotations(name, 'queue.')).length === count);
   }
 
   describe('a lock', () => {
     it('says of each caller that takes its turn why it holds, once that lasts', async () => {
-      const lock = a.leasehold.lock('turns');
+      const lock = a.lock('turns');
       const first = await lock.acquire({ metadata: { why: 'one "&" two' } });
       expect(String(await holders('turns'))).toContain('one');
       const next = lock.acquire({ metadata: { why: 'three' } });
       await first.release();
       const second = await next;
-      await until(
-        async () => String(await holders('turns')),
-        (text) => text.includes('three') && !text.includes('one'),
-      );
+      await becomes(async () => {
+        const text = String(await holders('turns'));
+        return text.includes('three') && !text.includes('one');
+      });
       await second.release();
     });
 
     it('is asked for, of which its holder hears, and the next one does not', async () => {
-      const held = await a.leasehold.lock('asked').acquire();
-      const waiting = b.leasehold.lock('asked').acquire();
+      const held = await a.lock('asked').acquire();
+      const waiting = b.lock('asked').acquire();
       await queued('asked', 1);
-      expect(await b.leasehold.lock('asked').requestRelease({ reason: 'it is late' })).toBe(1);
+      expect(await b.lock('asked').requestRelease({ reason: 'it is late' })).toBe(1);
       await becomes(() => held.releaseRequested.aborted);
       expect(held.valid).toBe(true);
       await held.release();
@@ -95,9 +91,9 @@ export function primitives(open: () => Promise<Place>): void {
     });
 
     it('is left alone by a wait that is given up', async () => {
-      const held = await a.leasehold.lock('given-up').acquire();
+      const held = await a.lock('given-up').acquire();
       const patience = new AbortController();
-      const waiting = b.leasehold.lock('given-up').acquire({ signal: patience.signal });
+      const waiting = b.lock('given-up').acquire({ signal: patience.signal });
       await queued('given-up', 1);
       patience.abort();
       await expect(waiting).rejects.toMatchObject({ code: 'ABORTED' });
@@ -108,7 +104,7 @@ export function primitives(open: () => Promise<Place>): void {
     it('is refused to one of two processes that wait for each other', async () => {
       let meeting = 0;
       const nested = async (first: string, second: string): Promise<string> => {
-        const { leasehold } = await place.join(first, '9s');
+        const leasehold = await join(first, '9s');
         const working = leasehold.lock(first).run(async () => {
           meeting += 1;
           await becomes(() => meeting === 2);
@@ -127,7 +123,7 @@ export function primitives(open: () => Promise<Place>): void {
   });
 
   describe('a read-write lock', () => {
-    const both = ({ leasehold }: Client, name: string) => leasehold.readWriteLock(name);
+    const both = (leasehold: Leasehold, name: string) => leasehold.readWriteLock(name);
 
     it('is read together and written alone, in the order of arrival', async () => {
       const first = await both(a, 'book').read.acquire();
@@ -162,7 +158,7 @@ export function primitives(open: () => Promise<Place>): void {
   });
 
   it('a semaphore grants so many permits and no more, and does not pass whoever wants many', async () => {
-    const gpus = ({ leasehold }: Client) => leasehold.semaphore('gpus', { permits: 3 });
+    const gpus = (leasehold: Leasehold) => leasehold.semaphore('gpus', { permits: 3 });
     const two = await gpus(a).acquire({ permits: 2 });
     const one = await gpus(b).acquire();
     expect(await gpus(c).tryAcquire()).toBeUndefined();
@@ -182,7 +178,7 @@ export function primitives(open: () => Promise<Place>): void {
 
   it('a counter counts each add once, of all who add at the same time', async () => {
     const sums = await Promise.all(
-      [a, b, c].flatMap(({ leasehold }) =>
+      [a, b, c].flatMap((leasehold) =>
         Array.from({ length: 20 }, async (_, turn) => {
           // Some together, some after others.
           if (turn % 2 === 1) await leasehold.counter('orders').get();
@@ -195,7 +191,7 @@ export function primitives(open: () => Promise<Place>): void {
   });
 
   it('a latch lets all go who wait once it was counted down, and is reset', async () => {
-    const imported = ({ leasehold }: Client) => leasehold.latch('imported', { count: 3 });
+    const imported = (leasehold: Leasehold) => leasehold.latch('imported', { count: 3 });
     const waiting = Promise.all([a, b].map((one) => imported(one).wait({ timeout: '1m' })));
     const left = await Promise.all([a, b, c].map((one) => imported(one).countDown()));
     expect(left.sort()).toEqual([0, 1, 2]);
@@ -207,7 +203,7 @@ export function primitives(open: () => Promise<Place>): void {
   it('a barrier lets nobody pass before all have arrived, several times', async () => {
     const reached = [0, 0, 0];
     await Promise.all(
-      [a, b, c].map(async ({ leasehold }, index) => {
+      [a, b, c].map(async (leasehold, index) => {
         for (let generation = 1; generation <= 5; generation += 1) {
           reached[index] = generation;
           await leasehold.barrier('phase', { parties: 3 }).arrive({ timeout: '1m' });
@@ -222,13 +218,13 @@ export function primitives(open: () => Promise<Place>): void {
     it('is joined, seen and left', async () => {
       const seen: string[][] = [];
       void (async () => {
-        for await (const { members } of c.leasehold.group('workers').observe()) {
+        for await (const { members } of c.group('workers').observe()) {
           seen.push(members.map(({ id }) => id));
         }
       })();
-      const first = await a.leasehold.group('workers').join({ metadata: { note: 'one & "only"' } });
-      const second = await b.leasehold.group('workers').join({ metadata: { weight: 2 } });
-      const members = await c.leasehold.group('workers').members();
+      const first = await a.group('workers').join({ metadata: { note: 'one & "only"' } });
+      const second = await b.group('workers').join({ metadata: { weight: 2 } });
+      const members = await c.group('workers').members();
       expect(members.map(({ metadata }) => metadata)).toContainEqual({ note: 'one & "only"' });
       await becomes(() => seen.at(-1)?.length === 2);
       await first.leave();
@@ -239,7 +235,7 @@ export function primitives(open: () => Promise<Place>): void {
 
     it('has a hundred members with as much metadata as they may have', async () => {
       const metadata = { text: 'x'.repeat(240) };
-      const first = await a.leasehold.group('crowd').join({ metadata });
+      const first = await a.group('crowd').join({ metadata });
       // Members of processes that are not there, and have an hour to come back.
       const others = Array.from({ length: 98 }, (_, index) => {
         const hex = index.toString(16).padStart(8, '0');
@@ -257,21 +253,21 @@ export function primitives(open: () => Promise<Place>): void {
       const path = leasePath(place.namespace, 'crowd');
       const crowd = await lease('crowd');
       Object.assign(crowd?.metadata.annotations ?? {}, Object.fromEntries(others));
-      await place.cluster.expect('PUT', path, crowd);
-      const last = await b.leasehold.group('crowd').join({ metadata });
-      const members = await a.leasehold.group('crowd').members();
+      expect(await place.cluster.request('PUT', path, crowd)).toMatchObject({ status: 200 });
+      const last = await b.group('crowd').join({ metadata });
+      const members = await a.group('crowd').members();
       expect(members.map((member) => member.metadata)).toEqual(Array(100).fill(metadata));
       await first.leave();
       await last.leave();
-      expect(await a.leasehold.group('crowd').members()).toHaveLength(98);
-      await place.cluster.expect('DELETE', path);
+      expect(await a.group('crowd').members()).toHaveLength(98);
+      expect(await place.cluster.request('DELETE', path)).toMatchObject({ status: 200 });
     });
   });
 
   it('shards are shared out, handed over by who leaves, and left', async () => {
     const owners = new Map<number, string>();
     const overlaps: number[] = [];
-    const run = ({ leasehold }: Client, name: string, stop = new AbortController().signal) => {
+    const run = (leasehold: Leasehold, name: string, stop = new AbortController().signal) => {
       const work = async ({ shard, signal }: OwnedShard): Promise<void> => {
         if (owners.has(shard)) overlaps.push(shard);
         owners.set(shard, name);
@@ -296,11 +292,11 @@ export function primitives(open: () => Promise<Place>): void {
   });
 
   it('an election tells the value of its leader to observers, and each change of it', async () => {
-    const election = a.leasehold.election('published');
+    const election = a.election('published');
     const term = await election.acquire({ value: 'http://10.0.0.1:80' });
     const values: (string | undefined)[] = [];
     void (async () => {
-      for await (const leader of b.leasehold.election('published').observe()) {
+      for await (const leader of b.election('published').observe()) {
         values.push(leader?.value);
       }
     })();
@@ -312,18 +308,17 @@ export function primitives(open: () => Promise<Place>): void {
   });
 
   it('each tells its status to an application, which may not list Leases', async () => {
-    const { leasehold } = late;
     const names = ['held', 'permits', 'team', 'published', 'orders', 'imported', 'phase', 'report'];
-    const held = await a.leasehold.lock('held').acquire();
+    const held = await a.lock('held').acquire();
     const told = await Promise.all([
-      leasehold.lock('held').status(),
-      leasehold.semaphore('permits', { permits: 3 }).status(),
-      leasehold.group('team').status(),
-      leasehold.election('published').status(),
-      leasehold.counter('orders').status(),
-      leasehold.latch('imported', { count: 3 }).status(),
-      leasehold.barrier('phase', { parties: 3 }).status(),
-      leasehold.once('report', { every: '1h', atMost: '1m' }).status(),
+      late.lock('held').status(),
+      late.semaphore('permits', { permits: 3 }).status(),
+      late.group('team').status(),
+      late.election('published').status(),
+      late.counter('orders').status(),
+      late.latch('imported', { count: 3 }).status(),
+      late.barrier('phase', { parties: 3 }).status(),
+      late.once('report', { every: '1h', atMost: '1m' }).status(),
     ]);
     expect(told.map(({ name }) => name)).toEqual(names);
     expect(told[0]).toMatchObject({ state: 'held', holders: [{ process: 'a' }] });

@@ -7,7 +7,7 @@ import {
 import type { Lease } from '../../src/formats/lease.ts';
 import type { ClusterAccess } from '../cluster/access.ts';
 import { applicationKubeconfig } from '../cluster/application.ts';
-import type { ApiClient } from '../cluster/client.ts';
+import type { Method } from '../cluster/client.ts';
 import type { RequestCounts } from '../cluster/metrics.ts';
 
 /** One client, and what it has told so far. */
@@ -53,22 +53,27 @@ export async function client(
   };
 }
 
+/** Sends requests to an API server, as its administrator. */
+export interface Requester {
+  request(method: Method, path: string, body?: unknown): Promise<{ status: number; body: unknown }>;
+}
+
 export function leasePath(namespace: string, name = ''): string {
   return `/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases${name === '' ? '' : `/${name}`}`;
 }
 
 export async function readLease(
-  cluster: ApiClient,
+  cluster: Requester,
   namespace: string,
   name: string,
 ): Promise<Lease | undefined> {
-  const { status, body } = await cluster.request<Lease>('GET', leasePath(namespace, name));
-  return status === 200 ? body : undefined;
+  const { status, body } = await cluster.request('GET', leasePath(namespace, name));
+  return status === 200 ? (body as Lease) : undefined;
 }
 
-export async function leaseNames(cluster: ClusterAccess, namespace: string): Promise<string[]> {
-  const { body } = await cluster.request<{ items: Lease[] }>('GET', leasePath(namespace));
-  return body.items.map((lease) => lease.metadata.name);
+export async function leaseNames(cluster: Requester, namespace: string): Promise<string[]> {
+  const { body } = await cluster.request('GET', leasePath(namespace));
+  return (body as { items: Lease[] }).items.map((lease) => lease.metadata.name);
 }
 
 /** Asks again until the answer satisfies; the test's own time limit ends it. */
