@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { signal } from '../test/chaos/child.ts';
 import type { FromCaretaker, ToCaretaker } from './messages.ts';
 import { RESTORE } from './screen-codes.ts';
 
@@ -24,19 +25,13 @@ process.on('message', ({ type, pid }: ToCaretaker) => {
 });
 
 process.on('disconnect', () => {
-  for (const pid of workers) {
-    try {
-      process.kill(pid, 'SIGKILL');
-    } catch {
-      // It has ended by itself.
-    }
-  }
+  for (const pid of workers) signal(pid, 'SIGKILL');
   rmSync(directory, { recursive: true, force: true });
   // In an orderly end nothing is left to end, and the screen is the demo's own to restore.
   if (process.stdout.isTTY && workers.size > 0) process.stdout.write(RESTORE);
   process.exit();
 });
 
-for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => undefined);
+for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(name, () => undefined);
 process.title = 'leasehold-demo-caretaker';
 process.send?.({ directory } satisfies FromCaretaker);

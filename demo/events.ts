@@ -1,3 +1,5 @@
+import { timeText } from '../test/chaos/markdown.ts';
+
 /** Something that happened in the demo, for people. */
 export type DemoEvent =
   | {
@@ -73,8 +75,7 @@ export function momentText(ms: number): string {
 
 /** To the millisecond, or above a second to a tenth of one. */
 export function durationText(ms: number): string {
-  if (ms < 10) return `${ms.toFixed(1)} ms`;
-  return ms < 1_000 ? `${ms.toFixed(0)} ms` : `${(ms / 1_000).toFixed(1)} s`;
+  return ms < 10 ? `${ms.toFixed(1)} ms` : timeText(ms);
 }
 
 export function counted(count: number, one: string, many: string): string {

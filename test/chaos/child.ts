@@ -1,5 +1,7 @@
-import { fork, type ChildProcess } from 'node:child_process';
+import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
+import { readFileSync, rmSync } from 'node:fs';
+import { SUPERVISOR_VARIABLE } from '../../src/api/announcement.ts';
 
 const SETTINGS = 'LEASEHOLD_CHILD';
 const MOST_ERRORS = 4_000;
@@ -20,17 +22,21 @@ interface ChildOptions {
   /** In place of that of this process. */
   readonly inherited?: NodeJS.ProcessEnv;
   readonly execArgv?: string[];
+  /** A command that runs the program, such as `leasehold run --`. The program must call {@link joinParent}. */
+  readonly supervisor?: readonly string[] | undefined;
 }
 
 /** A program in a process of its own: it has settings from its start, and each side sends the other messages. */
 export class Child<Heard, Told extends object> {
   readonly name: string;
-  readonly pid: number;
   /** Resolves when it has ended, and all that it has told was heard. */
   readonly died: Promise<Death>;
   /** Resolves with its first message, or when it has died before that. */
   readonly ready: Promise<void>;
+  /** The program, or its supervisor. */
   readonly #child: ChildProcess;
+  /** Of a supervised program, once it is ready. Until then, signals go to the supervisor. */
+  #supervisedPid: number | undefined;
   #killedAt: number | undefined;
   #frozen = false;
   #isReady = false;
@@ -40,27 +46,32 @@ export class Child<Heard, Told extends object> {
     program: string,
     settings: object,
     onMessage: (message: Heard) => void,
-    { environment = {}, inherited = process.env, execArgv = [] }: ChildOptions = {},
+    { environment = {}, inherited = process.env, execArgv = [], supervisor }: ChildOptions = {},
   ) {
     this.name = name;
-    this.#child = fork(program, {
-      execArgv,
+    const node = [process.execPath, ...execArgv, program];
+    const [command = '', ...words] = supervisor ? supervised(supervisor, node) : node;
+    this.#child = spawn(command, words, {
       serialization: 'advanced',
-      stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
+      stdio: supervisor ? ['ipc', 'ignore', 'pipe'] : ['ignore', 'ignore', 'pipe', 'ipc'],
       env: { ...inherited, ...environment, [SETTINGS]: JSON.stringify(settings) },
     });
-    this.pid = this.#child.pid ?? 0;
     // A message to a process that has just died is lost with it.
     this.#child.on('error', () => undefined);
     this.died = this.#whenDead();
     this.ready = new Promise((resolve) => {
       this.#child.on('message', (message) => {
+        if (supervisor) this.#supervisedPid ??= (message as { pid: number }).pid;
         this.#isReady = true;
         resolve();
         onMessage(message as Heard);
       });
       this.#child.once('close', () => resolve());
     });
+  }
+
+  get pid(): number {
+    return this.#supervisedPid ?? this.#child.pid ?? 0;
   }
 
   get isReady(): boolean {
@@ -77,20 +88,31 @@ export class Child<Heard, Told extends object> {
 
   kill(): void {
     this.#killedAt = performance.now();
-    this.#child.kill('SIGKILL');
+    this.#signal('SIGKILL');
   }
 
-  freeze(): void {
-    this.#frozen = this.#child.kill('SIGSTOP');
+  async killWithSupervisor(): Promise<void> {
+    this.#killedAt = performance.now();
+    if (this.running) await killTogether(this.#child, [this.pid]);
+  }
+
+  /** Whether there was a process to freeze. */
+  freeze(): boolean {
+    this.#frozen = this.#signal('SIGSTOP');
+    return this.#frozen;
   }
 
   thaw(): void {
-    this.#child.kill('SIGCONT');
+    this.#signal('SIGCONT');
     this.#frozen = false;
   }
 
   tell(message: Told): void {
     if (this.#child.connected) this.#child.send(message, () => undefined);
+  }
+
+  #signal(name: NodeJS.Signals): boolean {
+    return this.running && signal(this.pid, name);
   }
 
   async #whenDead(): Promise<Death> {
@@ -103,7 +125,61 @@ export class Child<Heard, Told extends object> {
   }
 }
 
+/**
+ * A supervisor passes on only stdin, stdout and stderr, so the channel for messages is stdin. Only the program may know
+ * that: a supervisor in Node would read the messages itself.
+ */
+function supervised(supervisor: readonly string[], program: readonly string[]): string[] {
+  return ['env', '-u', 'NODE_CHANNEL_FD', ...supervisor, 'env', 'NODE_CHANNEL_FD=0', ...program];
+}
+
+/** Kills a supervisor with what it has started. Resolves when it is gone, and what they had announced, too. */
+export async function killTogether(
+  supervisor: ChildProcess,
+  started: readonly number[],
+): Promise<void> {
+  const announced = started.flatMap((pid) => announcementsOf(pid) ?? []);
+  const gone = once(supervisor, 'exit');
+  supervisor.kill('SIGKILL');
+  for (const pid of started) signal(pid, 'SIGKILL');
+  await gone;
+  // Nobody is left to do it.
+  for (const directory of announced) rmSync(directory, { recursive: true, force: true });
+}
+
+/** The directory of its supervisor, in memory that outlives both. */
+function announcementsOf(pid: number): string | undefined {
+  try {
+    const environment = readFileSync(`/proc/${String(pid)}/environ`, 'utf8').split('\0');
+    const variable = environment.find((one) => one.startsWith(`${SUPERVISOR_VARIABLE}=`));
+    return variable?.slice(variable.indexOf(':') + 1);
+  } catch {
+    return undefined;
+  }
+}
+
+/** Whether it was there. Never to pid 0, which means the group of this process. */
+export function signal(pid: number, name: NodeJS.Signals): boolean {
+  try {
+    return pid > 0 && process.kill(pid, name);
+  } catch {
+    return false;
+  }
+}
+
 /** In the program of a child: what it was started with. */
 export function settingsOfChild(): unknown {
   return JSON.parse(process.env[SETTINGS] ?? '{}');
+}
+
+/** In the program of a child: reports that it is ready. The signal aborts when the parent asks it to finish. */
+export function joinParent(): AbortSignal {
+  // The parent is gone, however that came about. A process that is frozen learns of it when it goes on.
+  process.on('disconnect', () => process.exit(1));
+  process.send?.({ type: 'ready', pid: process.pid });
+  const finishing = new AbortController();
+  process.on('message', ({ type }: { type: string }) => {
+    if (type === 'finish') finishing.abort();
+  });
+  return finishing.signal;
 }

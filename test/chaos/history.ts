@@ -1,6 +1,8 @@
 import { closeSync, openSync, writeSync } from 'node:fs';
 import type { LeaseholdEvent } from '../../src/index.ts';
 
+export { monotonic } from '../../bench/statistics.ts';
+
 /**
  * What a worker has done and seen, one JSON line each. Times are milliseconds of CLOCK_MONOTONIC,
  * which all processes of a machine share, whatever the worker's own clock says. `call` numbers the
@@ -88,11 +90,6 @@ export interface Fault {
 export interface Entry {
   readonly from: WorkerProcess;
   readonly line: Line;
-}
-
-/** Now, on the clock that all processes of this machine share. */
-export function monotonic(): number {
-  return Number(process.hrtime.bigint()) / 1e6;
 }
 
 /** Writes lines so that a SIGKILL right after the call loses none: the kernel has them. */

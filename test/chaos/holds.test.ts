@@ -14,7 +14,7 @@ it('a worker claims nothing by a hold that has run out before its signal says so
     await keeping;
     (await import('${new URL('self.ts', import.meta.url).href}')).end();`;
   const settings = { seed: 1, history: directory('history'), clock: { rate: 1, offset: 0 } };
-  const environment = { CHAOS_WORKER: JSON.stringify(settings) };
+  const environment = { LEASEHOLD_CHILD: JSON.stringify(settings) };
   await Program.spawn(process.execPath, ['--input-type=module', '-e', script], environment)
     .finished;
   const types = readFileSync(settings.history, 'utf8').match(/(?<="type":")\w+/g);

@@ -70,9 +70,9 @@ export async function keep(
   const until = validUntil(claim) ?? now;
   record({ type: 'held', call: call.call, lock, fence: String(claim.fence), beside, until });
   if (duration === 0) return;
-  if (duration >= LONG_HOLD_MS) tell('holds');
+  if (duration >= LONG_HOLD_MS) tell({ type: 'holds' });
   await look(call, claim, duration, isOver);
-  if (duration >= LONG_HOLD_MS) tell('free');
+  if (duration >= LONG_HOLD_MS) tell({ type: 'free' });
 }
 
 async function look(

@@ -8,10 +8,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClusterAccess } from '../cluster/access.ts';
 import { freePort } from '../cluster/ports.ts';
 import { childrenOf } from '../cli/program.ts';
+import { killTogether, signal } from './child.ts';
 import { monotonic } from './history.ts';
 import type { FaultProxy } from './proxy.ts';
 import type { SeededRandom } from './random.ts';
-import { killTogether, linkTo, signal, type Link } from './workers.ts';
+import { linkTo, type Link } from './workers.ts';
 
 const PROGRAM = join(import.meta.dirname, '../../src/cli/main.ts');
 const LAST_WORDS = 20;

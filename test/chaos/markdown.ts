@@ -20,3 +20,7 @@ export function countTable(what: string, counts: Readonly<Record<string, number>
 export function numberText(value: number): string {
   return value.toLocaleString('en-US');
 }
+
+export function timeText(length: number): string {
+  return length < 1_000 ? `${length.toFixed(0)} ms` : `${(length / 1_000).toFixed(1)} s`;
+}

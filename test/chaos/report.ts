@@ -2,7 +2,7 @@ import type { ChaosResult } from './chaos.ts';
 import type { Violation } from './evidence.ts';
 import { FAULTS, type FaultKind } from './fault-plans.ts';
 import type { Figures } from './figures.ts';
-import { countTable, numberText as number, table } from './markdown.ts';
+import { countTable, numberText as number, table, timeText } from './markdown.ts';
 import type { Mode } from './tally.ts';
 
 /** All figures of a run, in Markdown. */
@@ -22,7 +22,7 @@ ${limits(result)}
 
 ## Operations
 
-${number(figures.handoffs)} handovers between processes. The longest wait was ${seconds(figures.longestWait)}.
+${number(figures.handoffs)} handovers between processes. The longest wait was ${timeText(figures.longestWait)}.
 ${number(figures.rests)} sessions ended as nobody needed them.
 
 ${modes(figures)}
@@ -65,8 +65,8 @@ function limits({ figures, violations, limit }: ChaosResult): string {
     never('calls that failed for no reason, and processes that did not end', 'error'),
     [
       'from the end of a storm until each lock was granted, worst',
-      `${seconds(limit)}, 2 ttl + 3 s`,
-      seconds(slowestRecovery),
+      `${timeText(limit)}, 2 ttl + 3 s`,
+      timeText(slowestRecovery),
     ],
     never('locks that took longer', 'recovery'),
   ];
@@ -123,15 +123,11 @@ const OF_THE_MACHINE: Readonly<Record<string, string>> = {
 
 function costs(figures: Figures): string {
   const rows = figures.costs.map(({ kind, times, median, worst, lost }) => [
-    ...[kind, number(times), seconds(median), seconds(worst), number(lost)],
+    ...[kind, number(times), timeText(median), timeText(worst), number(lost)],
   ]);
   return `After a single fault, the longest time for which a lock that somebody wanted was held by nobody:
 
 ${table(['fault', 'times', 'median', 'worst', 'locks that others lost'], rows)}`;
-}
-
-function seconds(length: number): string {
-  return length < 1_000 ? `${length.toFixed(0)} ms` : `${(length / 1_000).toFixed(1)} s`;
 }
 
 function percent(rate: number): string {

@@ -1,13 +1,13 @@
-import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect, isLeaseholdError, type Leasehold } from '../../src/index.ts';
+import { joinParent, settingsOfChild } from './child.ts';
 import type { Routes } from './divert.ts';
 import { HistoryWriter, identityOf, monotonic, type Told, type Untimed } from './history.ts';
 import { SeededRandom } from './random.ts';
 import { tellStalls } from './stalls.ts';
 import { WorkerClock, type ClockSettings } from './worker-clock.ts';
 
-/** How a worker or a sidecar is told what to do: by its environment variable CHAOS_WORKER. */
+/** What a worker or a sidecar is started with. */
 export interface WorkerSettings {
   readonly kubeconfig: string;
   readonly namespace: string;
@@ -23,31 +23,28 @@ export interface WorkerSettings {
   readonly sidecar?: number | undefined;
 }
 
+export type FromWorker =
+  | { readonly type: 'ready' | 'holds' | 'free' }
+  | { readonly type: 'stalled'; readonly at: number; readonly until: number };
+export type ToWorker =
+  { readonly type: 'finish' } | { readonly type: 'jump'; readonly milliseconds: number };
+
 // What all modules of a worker share: this process has only one of each.
-export const settings = JSON.parse(process.env.CHAOS_WORKER ?? '{}') as WorkerSettings;
+export const settings = settingsOfChild() as WorkerSettings;
 export const random = new SeededRandom(settings.seed);
 export const clock = new WorkerClock(settings.clock);
 const history = new HistoryWriter(settings.history);
-const finish = new AbortController();
 /** Aborts when this process is to finish its calls and to close. */
-export const finishing = finish.signal;
+export const finishing = joinParent();
 
-const orders = createInterface({ input: process.stdin });
-orders.on('line', (order) => {
-  const [word, milliseconds] = order.split(' ');
-  if (word === 'finish') finish.abort();
-  else clock.jump(Number(milliseconds));
+process.on('message', (message: ToWorker) => {
+  if (message.type === 'jump') clock.jump(message.milliseconds);
 });
-// The test is gone: nobody reads the history.
-const orphaned = (): never => process.exit(1);
-orders.once('close', orphaned);
-// Under `leasehold run` nobody else knows which process this is.
-tell(String(process.pid));
-tellStalls((at, until) => tell(`stalled ${String(at)} ${String(until)}`));
+tellStalls((at, until) => tell({ type: 'stalled', at, until }));
 
-/** Says a word to the test, also through `leasehold run`. */
-export function tell(word: string): void {
-  process.stdout.write(`${word}\n`);
+/** Node writes the message before this returns, so a SIGKILL right afterwards does not lose it. */
+export function tell(message: FromWorker): void {
+  process.send?.(message);
 }
 
 /** Writes down what happens now. */
@@ -86,7 +83,5 @@ export async function outcomeOf<T>(call: Promise<T>): Promise<Told & { readonly 
 export function end(): void {
   record({ type: 'closed' });
   history.close();
-  orders.off('close', orphaned);
-  orders.close();
-  process.stdin.destroy();
+  process.channel?.unref();
 }

@@ -1,21 +1,17 @@
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { createInterface } from 'node:readline';
-import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClusterAccess } from '../cluster/access.ts';
 import { applicationUser } from '../cluster/application.ts';
 import { renderKubeconfig } from '../cluster/kubeconfig.ts';
-import { SUPERVISOR_VARIABLE } from '../../src/api/announcement.ts';
+import { Child } from './child.ts';
 import { monotonic, type Killed } from './history.ts';
 import type { RecordedProcess } from './merge.ts';
 import { seedOf } from '../sim/world/random.ts';
 import { FaultProxy } from './proxy.ts';
 import { timeOf, type StallWatch } from './stalls.ts';
 import type { ClockSettings } from './worker-clock.ts';
-import type { WorkerSettings } from './self.ts';
+import type { FromWorker, ToWorker, WorkerSettings } from './self.ts';
 
 /** What all workers of a run share. */
 export interface Workload {
@@ -43,16 +39,14 @@ export interface WorkerTraits {
 }
 
 interface Start {
-  readonly process: string;
   readonly history: string;
-  /** The worker, or its supervisor. */
-  readonly child: ChildProcess;
-  readonly errors: Promise<string>;
-  readonly output: WorkerOutput;
+  readonly child: Child<FromWorker, ToWorker>;
+  /** How many locks it holds for long. */
+  holds: number;
   killed?: Killed;
 }
 
-const SUPERVISOR = join(import.meta.dirname, '../../src/cli/main.ts');
+const CLI = join(import.meta.dirname, '../../src/cli/main.ts');
 const WORKER = join(import.meta.dirname, 'worker.ts');
 const SIDECAR = join(import.meta.dirname, 'sidecar.ts');
 
@@ -128,96 +122,91 @@ export class WorkerSlot {
     };
     writeFileSync(history, '');
     const program = this.#program ? SIDECAR : WORKER;
-    const words = supervised ? [SUPERVISOR, 'run', '--', process.execPath, program] : [program];
-    const child = spawn(process.execPath, words, {
-      env: { ...process.env, NODE_OPTIONS: '', CHAOS_WORKER: JSON.stringify(settings) },
-      stdio: ['pipe', 'pipe', 'pipe'],
-    });
-    // Sending to a process that has just died is no failure of the test.
-    child.on('error', () => undefined);
-    child.stdin.on('error', () => undefined);
-    const errors = text(child.stderr);
-    const output = new WorkerOutput(child.stdout, (at, until) => watch.add(at, until, this.name));
-    this.#starts.push({ process: process_, history, child, errors, output });
+    const hear = (message: FromWorker): void => {
+      if (message.type === 'holds') start.holds += 1;
+      if (message.type === 'free') start.holds -= 1;
+      if (message.type === 'stalled') watch.add(message.at, message.until, this.name);
+    };
+    const supervisor = supervised ? [process.execPath, CLI, 'run', '--'] : undefined;
+    const options = { supervisor, environment: { NODE_OPTIONS: '' } };
+    const child: Start['child'] = new Child(process_, program, settings, hear, options);
+    const start: Start = { history, child, holds: 0 };
+    this.#starts.push(start);
+  }
+
+  get #child(): Start['child'] | undefined {
+    return this.#starts.at(-1)?.child;
   }
 
   /** When the process itself runs, or has ended. */
   async started(): Promise<void> {
-    await this.#starts.at(-1)?.output.pid;
+    await this.#child?.ready;
   }
 
   get running(): boolean {
-    const child = this.#starts.at(-1)?.child;
-    return child !== undefined && isRunning(child);
+    return this.#child?.running ?? false;
   }
 
   /** Whether it holds a lock now, for long enough to be hit. */
   get holds(): boolean {
     if (this.#program) return this.running && this.#program.holds;
-    return this.running && (this.#starts.at(-1)?.output.holds ?? 0) > 0;
+    return this.running && (this.#starts.at(-1)?.holds ?? 0) > 0;
   }
 
   get process(): string {
-    return this.#starts.at(-1)?.process ?? this.name;
+    return this.#child?.name ?? this.name;
   }
 
-  /**
-   * By SIGKILL, and its supervisor with it if told; resolves when the process and its supervisor are
-   * gone.
-   */
+  /** By SIGKILL, and its supervisor with it if told. Resolves when both are gone. */
   async kill(withSupervisor: boolean): Promise<void> {
     const start = this.#starts.at(-1);
-    if (!start || !this.running) return;
-    const pid = await start.output.pid;
-    if (pid === undefined || !isRunning(start.child)) return;
-    const gone = once(start.child, 'exit');
+    await start?.child.ready;
+    if (!start?.child.running) return;
     const { supervised } = this.traits;
     const how = !supervised ? 'alone' : withSupervisor ? 'with its supervisor' : 'supervised';
     start.killed = { at: monotonic(), how };
-    if (withSupervisor) await killTogether(start.child, [pid]);
-    else signal(pid, 'SIGKILL');
-    await gone;
+    if (withSupervisor) await start.child.killWithSupervisor();
+    else start.child.kill();
+    await start.child.died;
   }
 
   /** Whether there was a process to freeze. */
   async freeze(): Promise<boolean> {
-    const pid = await this.#starts.at(-1)?.output.pid;
-    return this.running && pid !== undefined && signal(pid, 'SIGSTOP');
+    await this.started();
+    return this.#child?.freeze() ?? false;
   }
 
   async thaw(): Promise<void> {
-    const pid = await this.#starts.at(-1)?.output.pid;
-    if (this.running && pid !== undefined) signal(pid, 'SIGCONT');
+    await this.started();
+    this.#child?.thaw();
   }
 
   /** Steps the wall clock of the process. */
   jump(milliseconds: number): void {
-    this.#order(`jump ${milliseconds.toFixed(0)}`);
+    this.#child?.tell({ type: 'jump', milliseconds: Math.round(milliseconds) });
   }
 
   /** Asks the process to finish its calls and to close; resolves when it is gone. */
   async finish(): Promise<void> {
-    const child = this.#starts.at(-1)?.child;
-    if (!child || !this.running) return;
-    const gone = once(child, 'exit');
-    this.#order('finish');
-    await gone;
+    this.#child?.tell({ type: 'finish' });
+    await this.#child?.died;
   }
 
   /** What went wrong with a process that was not killed. */
   async crashes(): Promise<string[]> {
     const found: string[] = [];
-    for (const { process, child, errors, killed } of this.#starts) {
-      if (killed !== undefined || child.exitCode === 0) continue;
-      const how = child.signalCode ?? `code ${String(child.exitCode)}`;
-      found.push(`${process} ended by ${how}: ${(await errors).slice(0, 2_000)}`);
+    for (const { child, killed } of this.#starts) {
+      const { code, signal, errors } = await child.died;
+      if (killed !== undefined || code === 0) continue;
+      const how = signal ?? `code ${String(code)}`;
+      found.push(`${child.name} ended by ${how}: ${errors.slice(0, 2_000)}`);
     }
     return found;
   }
 
   processes(): RecordedProcess[] {
-    return this.#starts.map(({ process, history, killed }) => ({
-      process,
+    return this.#starts.map(({ child, history, killed }) => ({
+      process: child.name,
       history,
       ...(killed === undefined ? {} : { killed }),
     }));
@@ -228,36 +217,6 @@ export class WorkerSlot {
     await this.kill(true);
     this.proxy.close();
     for (const route of this.routes) route.close();
-  }
-
-  #order(order: string): void {
-    this.#starts.at(-1)?.child.stdin?.write(`${order}\n`);
-  }
-}
-
-function isRunning({ exitCode, signalCode }: ChildProcess): boolean {
-  return exitCode === null && signalCode === null;
-}
-
-/** What a worker tells while it runs. */
-class WorkerOutput {
-  /** Of the worker itself, not of its supervisor; undefined when it ended before it could tell. */
-  readonly pid: Promise<number | undefined>;
-  /** How many locks it holds for long. */
-  holds = 0;
-
-  constructor(output: NodeJS.ReadableStream, onStall: (at: number, until: number) => void) {
-    const { promise, resolve } = Promise.withResolvers<number | undefined>();
-    this.pid = promise;
-    const lines = createInterface({ input: output });
-    lines.on('line', (line) => {
-      const [word, at, until] = line.split(' ');
-      if (word === 'holds') this.holds += 1;
-      else if (word === 'free') this.holds -= 1;
-      else if (word === 'stalled') onStall(Number(at), Number(until));
-      else resolve(Number(word));
-    });
-    lines.once('close', () => resolve(undefined));
   }
 }
 
@@ -281,40 +240,6 @@ export async function linkTo(
   const server = `https://127.0.0.1:${String(proxy.port)}`;
   writeFileSync(kubeconfig, renderKubeconfig(server, cluster.ca, user), { mode: 0o600 });
   return { proxy, kubeconfig };
-}
-
-/** Kills a supervisor with what it has started. Resolves when it is gone, and what they had announced, too. */
-export async function killTogether(
-  supervisor: ChildProcess,
-  started: readonly number[],
-): Promise<void> {
-  const announced = started.flatMap((pid) => announcementsOf(pid) ?? []);
-  const gone = once(supervisor, 'exit');
-  supervisor.kill('SIGKILL');
-  for (const pid of started) signal(pid, 'SIGKILL');
-  await gone;
-  // Nobody is left to do it.
-  for (const directory of announced) rmSync(directory, { recursive: true, force: true });
-}
-
-/** The directory of its supervisor, in memory that outlives both. */
-function announcementsOf(pid: number): string | undefined {
-  try {
-    const environment = readFileSync(`/proc/${String(pid)}/environ`, 'utf8').split('\0');
-    const variable = environment.find((one) => one.startsWith(`${SUPERVISOR_VARIABLE}=`));
-    return variable?.slice(variable.indexOf(':') + 1);
-  } catch {
-    return undefined;
-  }
-}
-
-/** Whether it was there. */
-export function signal(pid: number, name: NodeJS.Signals): boolean {
-  try {
-    return process.kill(pid, name);
-  } catch {
-    return false;
-  }
 }
 
 /** Longer than any orderly end may take where all can run: whoever is not done by then hangs. */

@@ -1,3 +1,4 @@
+import { sum } from '../../bench/statistics.ts';
 import { countTable, table } from '../chaos/markdown.ts';
 import type { SoakResult } from './soak.ts';
 import type { Figure, Sample } from './sample.ts';
@@ -15,24 +16,14 @@ const MEANING: Record<Figure, string> = {
   listeners: 'listeners on process and shared signal',
 };
 
-const HEAD =
+export const HEAD =
   'minute  operations   rate   heap  buffers    rss  descriptors  handles  timers  listeners';
-
-/** One line per sample, as they come. */
-export function head(): string {
-  return HEAD;
-}
-
-export function line(sample: Sample): string {
-  return cellsOf(sample)
-    .map((cell, column) => cell.padStart(WIDTHS[column] ?? 0))
-    .join('  ');
-}
 
 const WIDTHS = HEAD.split(/ {2,}/).map((title) => Math.max(5, title.length));
 
-function cellsOf(sample: Sample): string[] {
-  return [
+/** One line per sample, as they come. */
+export function line(sample: Sample): string {
+  const cells = [
     (sample.at / 60_000).toFixed(1),
     String(sample.operations),
     sample.rate.toFixed(0),
@@ -44,6 +35,7 @@ function cellsOf(sample: Sample): string[] {
     String(sample.timers),
     String(sample.listeners),
   ];
+  return cells.map((cell, column) => cell.padStart(WIDTHS[column] ?? 0)).join('  ');
 }
 
 /** The whole, as Markdown. */
@@ -70,7 +62,7 @@ export function report(result: SoakResult, commit: string): string {
     'V8 only interprets the code, with a young generation of fixed size. Otherwise compiled code and reserved memory would',
     'look like leaks.',
     '',
-    `${verdict} ${String(Object.values(end?.counts ?? {}).reduce((sum, count) => sum + count, 0))} operations in ${minutes} minutes.`,
+    `${verdict} ${String(sum(Object.values(end?.counts ?? {})))} operations in ${minutes} minutes.`,
     '',
     table(
       ['figure', 'first third', 'second', 'last', 'growth', 'allowed'],
@@ -95,7 +87,7 @@ export function report(result: SoakResult, commit: string): string {
     countTable('event of the client', end?.events ?? {}),
     '',
     '```',
-    head(),
+    HEAD,
     ...shown.map(line),
     '```',
     '',

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { commit } from '../commit.ts';
-import { head, line, report } from './report.ts';
+import { HEAD, line, report } from './report.ts';
 import { soak } from './soak.ts';
 
 const LONGEST_END_MS = 10_000;
@@ -28,7 +28,7 @@ if (values.help) {
   process.stdout.write(usage);
 } else {
   const version = commit();
-  process.stdout.write(`${head()}\n`);
+  process.stdout.write(`${HEAD}\n`);
   const result = await soak(Number(values.minutes) * 60_000, (sample) =>
     process.stdout.write(`${line(sample)}\n`),
   );
