@@ -8,6 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DIST, buildIfChanged } from './built.ts';
 import { findHelm } from './chart/helm.ts';
+import { findPrometheus } from './chart/prometheus.ts';
 import { findBinaries, findElector, findKubectl } from './cluster/binaries.ts';
 import { ClusterUnavailableError } from './cluster/errors.ts';
 import { ReleasedUnavailableError, findReleased } from './compatibility/builds.ts';
@@ -29,7 +30,8 @@ if (withoutCluster !== undefined) {
 }
 if (withoutCluster === undefined) {
   // Before any test and one after the other, as each build keeps every core busy. A test says if one is missing.
-  for (const find of [findElector, findKubectl, findHelm]) await whyUnavailable(find);
+  for (const find of [findElector, findKubectl, findHelm, findPrometheus])
+    await whyUnavailable(find);
 }
 const withoutReleased = await whyUnavailable(findReleased);
 if (withoutReleased !== undefined) {

@@ -98,7 +98,7 @@ describe('a lock of a lock server', () => {
     const state = { open: 0, ended: 0 };
     const server = (name: string) => ({
       reach: () => Promise.resolve({ servers: [], partitions: [3] }),
-      ask(question: Question) {
+      query(question: Question) {
         asked.push(question);
         if (name !== 'orders') {
           return Promise.reject(new LeaseholdError('SERVER_UNREACHABLE', `${name} is away`));
