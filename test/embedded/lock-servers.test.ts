@@ -52,7 +52,7 @@ describe('an embedded API server with lock servers', () => {
     await serving;
     await servedOnlyBy('own', 'lock-server-inside-');
     await leasehold.server('own').lock('order-19').acquire();
-    expect(held.valid).toBe(true);
+    expect([held.valid, held.signal.reason]).toEqual([true, undefined]);
     expect(await leasehold.server('own').lock('order-17').tryAcquire()).toBeUndefined();
   });
 });

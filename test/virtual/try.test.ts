@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Held } from '../../src/lock/held.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
-import { FAILS, TTL, on, rejection } from './world/helpers.ts';
+import { FAILS, TTL, guardSays, on, rejection } from './world/helpers.ts';
 import { World } from './world/world.ts';
 
 type Try = (process: VirtualProcess, signal?: AbortSignal) => Promise<Held | undefined>;
@@ -74,5 +74,13 @@ describe.each(kinds.slice(1))('a try to have %s beside others', (_, tryAcquire) 
     stop();
     await time.settled(other?.release() ?? Promise.resolve());
     await time.settled(b.acquire('x'), TTL);
+  });
+
+  it('finds it taken where the guard refuses its write for now', async () => {
+    const { world, time, a, b } = new World();
+    await time.settled(tryAcquire(b));
+    world.injectEach(on('a', 'replace', 'x'), guardSays('settle'));
+    expect(await time.settled(tryAcquire(a), TTL)).toBeUndefined();
+    expect(world.requests.filter(on('a', 'replace', 'x'))).toHaveLength(1);
   });
 });
