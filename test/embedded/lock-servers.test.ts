@@ -1,4 +1,4 @@
-import { beforeAll, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import type { Leasehold } from '../../src/index.ts';
 import { ApiServer, connectToServer } from '../../src/testing/index.ts';
 import { membersOf } from '../../src/lock-server/server/service-names.ts';
@@ -7,7 +7,8 @@ import { tlsNetwork } from '../../src/lock-server/server/tls-network.ts';
 let server: ApiServer;
 let leasehold: Leasehold;
 
-beforeAll(async () => {
+// A lock server renews its Leases until its API server stops: those of all tests would starve each other on a busy machine.
+beforeEach(async () => {
   server = await ApiServer.start({ lockServers: true });
   leasehold = await connectToServer(server, { identity: 'application' });
   return async () => {
