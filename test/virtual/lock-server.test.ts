@@ -4,7 +4,7 @@ import { leaseName } from '../../src/formats/lease-name.ts';
 import type { Duration, Lock } from '../../src/index.ts';
 import type { LockServer } from '../../src/lock-server/client/lock-server.ts';
 import { PARTITIONS } from '../../src/lock-server/server/messages.ts';
-import type { ToldList, ToldLock, ToldState } from '../../src/lock-server/server/questions.ts';
+import type { ToldList, ToldLock } from '../../src/lock-server/server/questions.ts';
 
 const lockOf = ({ leasehold }: TestProcess, name = 'order-17'): Lock =>
   leasehold.server('orders').lock(name);
@@ -206,7 +206,7 @@ describe('people who ask a lock server', () => {
       taken: false,
     });
     const state = await cluster.settled(asker.query({ what: 'state', partition: 3 }, 3));
-    expect((state as ToldState).limits.ofLock).toBeGreaterThan(0);
+    expect(state.limits.ofLock).toBeGreaterThan(0);
   });
 });
 
