@@ -17,7 +17,7 @@ export class Freshness {
     this.#atStart = atStart;
   }
 
-  /** Whether the view is too old. The watch may mend that, and {@link read} does. */
+  /** Whether the view is too old. An event of the watch, or {@link read}, makes it fresh. */
   get isStale(): boolean {
     const { known, synced, changes } = this.#view;
     if (changes === this.#atRefusal) return true;

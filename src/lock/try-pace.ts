@@ -21,7 +21,7 @@ export class TryPace implements Pace {
     this.#target = target;
   }
 
-  /** Call it at each look. Throws if a write got no answer and the record is still the same. */
+  /** Call it before each decision. Throws if a write got no answer and the record is still the same. */
   looks(): void {
     const { view, name } = this.#target;
     if (this.#unanswered && view.version === this.#seen) {
