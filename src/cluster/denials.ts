@@ -66,7 +66,9 @@ export async function isStarting(
 ): Promise<boolean> {
   const ready = await requests.request({ method: 'GET', path: '/readyz', ...limits });
   // If it is ready, it answers with the text `ok`, which is no object.
-  return ready.status !== 200 && (ready.kind === 'unknown' || ready.status === 429);
+  if (ready.kind !== 'refused') return ready.kind === 'unknown' && ready.status !== 200;
+  // Every user may ask this, but only after the server has read its roles.
+  return ready.status === 429 || ready.message.includes('cannot get path "/readyz"');
 }
 
 /** Each server has these roles from its start. So it has not read any yet, even if it says that it is ready. */

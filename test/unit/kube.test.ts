@@ -144,13 +144,18 @@ describe('a permission that is denied', () => {
     close: () => undefined,
   });
 
+  const ready = answer(200, 'ok');
+  const starting = answer(500, '[-]informer-sync failed');
+  const unread = refused(403, 'Forbidden', 'forbidden: User "jane" cannot get path "/readyz"');
+
   it.each([
-    ['may come back if the API server has listed it', 200, true, true],
-    ['may come if the API server has just started', 500, false, true],
-    ['is missing otherwise', 200, false, false],
+    ['may come back if the API server has listed it', ready, true, true],
+    ['may come if the API server has just started', starting, false, true],
+    ['may come if the API server denies what every user may ask', unread, false, true],
+    ['is missing if a proxy denies everything', denied, false, false],
+    ['is missing otherwise', ready, false, false],
   ])('%s', async (_, readiness, isListed, mayPass) => {
-    const ready = answer(readiness, readiness === 200 ? 'ok' : '[-]informer-sync failed');
-    const requests = requestsOf((path) => (path === '/readyz' ? ready : denied));
+    const requests = requestsOf((path) => (path === '/readyz' ? readiness : denied));
     const api = leaseApi(requests, 'default', 1_000, isListed);
     const told = mayPass ? { ...denied, mayPass } : denied;
     expect(await api.create({ metadata: { name: 'x' } })).toEqual(told);
@@ -160,24 +165,23 @@ describe('a permission that is denied', () => {
   it('may come if the API server says that it is ready, and knows no roles yet', async () => {
     const role = 'clusterrole.rbac.authorization.k8s.io "system:basic-user" not found';
     const early = { ...denied, message: `leases is forbidden: rbac: RBAC: [${role}]` };
-    const requests = requestsOf((path) => (path === '/readyz' ? answer(200, 'ok') : early));
+    const requests = requestsOf((path) => (path === '/readyz' ? ready : early));
     const api = leaseApi(requests, 'default', 1_000, false);
     expect(await api.get('x')).toEqual({ ...early, mayPass: true });
   });
 
   it.each([
-    ['is missing if the API server is ready', 200, '', false],
-    ['is unknown if the API server has just started', 500, '', undefined],
+    ['is missing if the API server is ready', ready, '', false],
+    ['is unknown if the API server has just started', starting, '', undefined],
     [
       'is unknown if the API server says that it is ready, and knows no roles yet',
-      200,
+      ready,
       'RBAC: clusterrole.rbac.authorization.k8s.io "system:basic-user" not found',
       undefined,
     ],
   ])('in a review %s', async (_, readiness, evaluationError, expected) => {
     const review = answer(201, { status: { allowed: false, evaluationError } });
-    const ready = answer(readiness, readiness === 200 ? 'ok' : '[-]informer-sync failed');
-    const requests = requestsOf((path) => (path === '/readyz' ? ready : review));
+    const requests = requestsOf((path) => (path === '/readyz' ? readiness : review));
     const access = { namespace: 'default', verb: 'get', group: '', resource: 'pods' };
     expect(await reviewAccess(requests, access)).toMatchObject({ kind: 'done', body: expected });
   });
