@@ -11,7 +11,7 @@ export async function play(stage: Stage): Promise<void> {
   const replica = (name: string, fault?: Fault): Promise<Worker> =>
     stage.worker(name, {
       program: new URL('main.ts', import.meta.url),
-      environment: { DATABASE_URL: database.url, PORT: '0', ...(fault && { TTL: '4s' }) },
+      environment: { DATABASE_URL: database.url, PORT: '0' },
       fault,
       onLine: (line) => say(`${name}  ${line}`),
     });

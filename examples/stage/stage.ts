@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { ApiServer } from '../../src/testing/index.ts';
 import { Worker, type WorkerOptions } from './worker.ts';
 
-/** Of a process that is to fail: what is shown is what happens when it has passed. */
-const SHORT_TTL = '2s';
+/** Of a process that is to fail: the example shows what happens when it has passed. A busy machine needs a longer one. */
+const { SHORT_TTL = '3s' } = process.env;
 /** Of the others: as long as it is by default, so that a machine that is busy is not taken for a failure. */
 const LONG_TTL = '15s';
 

@@ -77,7 +77,7 @@ export class Worker implements AsyncDisposable {
       }
       if (this.#isOver) {
         await this.finished;
-        throw new Error(`${this.name} ended without ${String(pattern)}`);
+        throw new Error(`${this.name} ended without ${String(pattern)}: ${this.#lines.join('\n')}`);
       }
       await this.#lookAgain.promise;
     }

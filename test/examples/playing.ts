@@ -56,7 +56,8 @@ export async function started(
   // PostgreSQL runs as a user of its own, and has its files in there.
   await chmod(directory, 0o755);
   const KUBECONFIG = isEmbedded ? '' : await kubeconfigFile(directory, onTestFinished);
-  const environment = { TMPDIR: directory, KUBECONFIG };
+  // Beside other tests, a process may stall for seconds before the moment at which it is to fail.
+  const environment = { TMPDIR: directory, KUBECONFIG, SHORT_TTL: '10s' };
   const program = Program.spawn(process.execPath, [RUN, example], environment);
   onTestFinished(() => void program.child.kill('SIGKILL'));
   return { program, directory };
