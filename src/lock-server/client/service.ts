@@ -179,15 +179,21 @@ export class Service {
     this.use();
     const { clock } = this.context.parts;
     const since = clock.now();
+    let knownSince = since;
     const seats = lock === undefined ? this.#seats : [this.seatOf(lock)];
     const isClear = (): boolean => {
       if (seats.every(({ link }) => link)) return true;
+      // The time that the API server needs is not that of the lock servers.
+      if (this.#running && !this.#servers?.known && !this.#servers?.refusal) {
+        knownSince = clock.now();
+        return knownSince - since >= FIRST_REACH_MS;
+      }
       const links = [...this.#links.values()];
       const isHopeless =
         links.length > 0 && links.every(({ isReady, trouble }) => !isReady && trouble);
       const isFirst = links.some(({ isReady, trouble }) => !isReady && trouble === undefined);
       const most = isHopeless ? HOPELESS_MS : isFirst ? FIRST_REACH_MS : REACH_MS;
-      return clock.now() - since >= most;
+      return clock.now() - knownSince >= most;
     };
     while (!isClear()) {
       await pause(clock, LOOK_MS, this.#closing.signal);
