@@ -5,7 +5,7 @@ import { soon } from '../base/soon.ts';
 import type { Attempt, Grant, LockTarget } from './context.ts';
 import type { Hold } from './held.ts';
 import { downgrade, retell } from './own-entry.ts';
-import { ProcessHold } from './process-hold.ts';
+import { ProcessHold, type Loss } from './process-hold.ts';
 import { release } from './release.ts';
 
 /** After this time the process watches the record, so that a release knows who waits. */
@@ -161,10 +161,10 @@ export class HolderEntry extends ProcessHold {
     return release(this.#target, this.#grant.attempt);
   }
 
-  override lost(reason: string): void {
+  override lost(reason: string, loss?: Loss): void {
     // Before they hear of it: they may release it at once.
     this.#losers = new Set(this.holds.keys());
-    super.lost(reason);
+    super.lost(reason, loss);
   }
 
   /** The work of a caller that has lost it has ended. After the last one the entry leaves the record. */

@@ -10,9 +10,15 @@ import type { Caller } from './until-held.ts';
 
 export type How = Extract<LeaseholdEvent, { type: 'acquired' }>['how'];
 
+/** How a loss is reported: to observers, and in the error of each caller. */
+export interface Loss {
+  readonly event: LeaseholdEvent;
+  readonly message: string;
+}
+
 /**
- * What this process has of a lock: an entry in its record, or a grant of a lock server. One caller or several hold by it.
- * They learn from it that somebody asks for the lock, or that it is lost.
+ * What this process has of a lock: an entry in its record, or a grant of a lock server. One caller or several hold by it,
+ * or the member of a group. They learn from it that somebody asks for the lock, or that it is lost.
  */
 export abstract class ProcessHold {
   readonly name: string;
@@ -103,13 +109,17 @@ export abstract class ProcessHold {
   }
 
   /** The process has lost it, so all work under it has to stop. */
-  lost(reason: string): void {
+  lost(reason: string, { event, message } = this.#lossOfLock(reason)): void {
     const holds = [...this.holds.keys()];
     this.holds.clear();
-    holds[0]?.inWork(() => this.observe({ type: 'lost', ...this.about, reason }));
-    for (const hold of holds) {
-      const message = `lock ${this.name} was lost: ${reason}; stop the work that it protects`;
-      hold.lose(new LeaseholdError('LOST', message));
-    }
+    holds[0]?.inWork(() => this.observe(event));
+    for (const hold of holds) hold.lose(new LeaseholdError('LOST', message));
+  }
+
+  #lossOfLock(reason: string): Loss {
+    return {
+      event: { type: 'lost', ...this.about, reason },
+      message: `lock ${this.name} was lost: ${reason}; stop the work that it protects`,
+    };
   }
 }

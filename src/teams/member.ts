@@ -1,7 +1,6 @@
 import type { Entry } from '../formats/entry.ts';
 import { isMember, metadataOf, type Metadata } from '../formats/metadata.ts';
 import type { LockRecord } from '../formats/record.ts';
-import { LeaseholdError } from '../base/errors.ts';
 import type { Observer } from '../base/events.ts';
 import type { Grant, LockTarget } from '../lock/context.ts';
 import { Hold } from '../lock/held.ts';
@@ -101,6 +100,7 @@ export class EnteredMembership implements Membership {
       () => true,
     );
     this.#hold = new Hold(entry, { release: () => this.#leave() });
+    entry.holds.set(this.#hold, grant.attempt.data);
     this.#neighbours = new Neighbours(target, this.id);
     this.#observe({ type: 'member-joined', group: this.group, member: this.id });
   }
@@ -144,9 +144,10 @@ export class EnteredMembership implements Membership {
 
   #lost(reason: string): void {
     this.#neighbours.stop();
-    this.#observe({ type: 'membership-lost', group: this.group, member: this.id, reason });
-    const message = `the membership of group ${this.group} was lost: ${reason}; join again to become a new member`;
-    this.#hold.lose(new LeaseholdError('LOST', message));
+    this.#hold.entry.lost(reason, {
+      event: { type: 'membership-lost', group: this.group, member: this.id, reason },
+      message: `the membership of group ${this.group} was lost: ${reason}; join again to become a new member`,
+    });
     this.#onOver();
   }
 }
