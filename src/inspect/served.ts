@@ -1,12 +1,56 @@
 import { FORMAT_VERSION, type Entry } from '../formats/entry.ts';
 import { ROLE_LABEL, microTime } from '../formats/lease.ts';
 import { factsOf, type LockFacts, type SessionFacts } from './facts.ts';
-import type { ToldEntry, ToldLock } from '../lock-server/server/questions.ts';
+import { Snapshot } from './snapshot.ts';
+import type { LockServer } from '../lock-server/client/lock-server.ts';
+import type { ToldEntry, ToldList, ToldLock } from '../lock-server/server/questions.ts';
 
 /** Where a lock of a lock server is. */
 export interface Place {
   readonly namespace: string;
   readonly server: string;
+}
+
+/** Undefined if nobody holds the lock or waits for it. */
+export async function findServed(server: LockServer, name: string): Promise<ToldLock | undefined> {
+  return (await server.query({ what: 'lock', name }, name)).lock ?? undefined;
+}
+
+/** The first locks of these partitions by name, how many there are in all, and the partitions that recover. */
+export async function listServed(
+  server: LockServer,
+  partitions: readonly number[],
+  most: number,
+): Promise<{ told: ToldLock[]; total: number; recovering: number[] }> {
+  const lists = await Promise.all(partitions.map((partition) => locksIn(server, partition, most)));
+  const all = lists.flatMap(({ locks }) => locks).sort((a, b) => (a.lock < b.lock ? -1 : 1));
+  return {
+    told: all.slice(0, most),
+    total: lists.reduce((sum, { total }) => sum + total, 0),
+    recovering: partitions.filter((_, index) => lists[index]?.isRecovering),
+  };
+}
+
+/** The first locks of a partition by name, at least `most` if there are so many. */
+async function locksIn(server: LockServer, partition: number, most: number): Promise<ToldList> {
+  const locks = new Map<string, ToldLock>();
+  for (let after = ''; ;) {
+    const list = await server.query({ what: 'list', partition, after }, partition);
+    for (const lock of list.locks) locks.set(lock.lock, lock);
+    if (list.isComplete || locks.size >= most) return { ...list, locks: [...locks.values()] };
+    after = list.locks.at(-1)?.lock ?? '';
+  }
+}
+
+/** These locks, together with the sessions of their namespace. */
+export function snapshotOfServed(
+  told: readonly ToldLock[],
+  place: Place,
+  sessions: ReadonlyMap<string, SessionFacts>,
+  at: number,
+): { snapshot: Snapshot; locks: readonly LockFacts[] } {
+  const locks = told.map((lock) => factsOfServed(lock, place, sessions));
+  return { snapshot: new Snapshot([...sessions.values(), ...locks], at), locks };
 }
 
 /** What a lock server tells of a lock, in the form that locks in Leases have, so that people see both alike. */

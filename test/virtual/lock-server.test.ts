@@ -2,9 +2,11 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { TestCluster, type TestProcess } from '../../src/testing/index.ts';
 import { leaseName } from '../../src/formats/lease-name.ts';
 import type { Duration, Lock } from '../../src/index.ts';
-import type { LockServer } from '../../src/lock-server/client/lock-server.ts';
+import { listServed } from '../../src/inspect/served.ts';
 import { PARTITIONS } from '../../src/lock-server/server/messages.ts';
-import type { ToldList, ToldLock } from '../../src/lock-server/server/questions.ts';
+import type { ToldLock } from '../../src/lock-server/server/questions.ts';
+import { on } from './world/helpers.ts';
+import { SERVICE, served } from './world/lock-servers.ts';
 
 const lockOf = ({ leasehold }: TestProcess, name = 'order-17'): Lock =>
   leasehold.server('orders').lock(name);
@@ -138,19 +140,6 @@ it('a text that is too long is refused before it is sent, and the client keeps i
 });
 
 /** All locks, page by page. */
-async function locksOf(server: LockServer): Promise<ToldLock[]> {
-  const locks: ToldLock[] = [];
-  for (let partition = 0; partition < PARTITIONS; partition += 1) {
-    let page: ToldList | undefined;
-    while (!page?.isComplete) {
-      const after = page?.locks.at(-1)?.lock ?? '';
-      page = await server.query({ what: 'list', partition, after }, partition);
-      locks.push(...page.locks);
-    }
-  }
-  return locks;
-}
-
 describe('people who ask a lock server', () => {
   it('hear of all locks, however long the answers are', async () => {
     cluster.server('orders');
@@ -164,17 +153,26 @@ describe('people who ask a lock server', () => {
     );
     await cluster.settled(Promise.all(acquired));
     const asker = cluster.process('asker').leasehold.server('orders');
-    expect(await cluster.settled(asker.reach())).toMatchObject({
+    const reached = await cluster.settled(asker.reach());
+    expect(reached).toMatchObject({
       servers: [{ trouble: undefined }, { trouble: undefined }],
       partitions: { length: PARTITIONS },
     });
-    const told = await cluster.settled(locksOf(asker));
+    const { told } = await cluster.settled(listServed(asker, reached.partitions, Infinity));
     expect(told.map(({ lock }) => lock).sort()).toEqual(names.sort());
     expect(told.filter(({ holders: [holder] }) => holder?.data?.includes(text))).toHaveLength(
       3_000,
     );
     // The connection still works.
     await cluster.settled(asker.lock('another').acquire());
+  });
+
+  it('reach it although the API server needs seconds to say where it is', async () => {
+    const world = served();
+    await world.time.advance(1_000);
+    world.injectEach(on('a'), { kind: 'slow', there: 1_000, back: 1_000 });
+    const { partitions } = await world.time.settled(world.a.server(SERVICE).reach());
+    expect(partitions).toHaveLength(PARTITIONS);
   });
 
   it('take one lock, and ask for another', async () => {

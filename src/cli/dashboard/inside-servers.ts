@@ -3,8 +3,8 @@ import { textOf } from '../../base/errors.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import type { Leasehold } from '../../index.ts';
 import type { ServerFacts } from '../../inspect/facts.ts';
-import { factsOfServed } from '../../inspect/served.ts';
-import { Snapshot } from '../../inspect/snapshot.ts';
+import { findServed, listServed, snapshotOfServed } from '../../inspect/served.ts';
+import type { Snapshot } from '../../inspect/snapshot.ts';
 import type { LockView } from '../../inspect/views.ts';
 import { leaseApi } from '../../lease/lease-api.ts';
 import type { ToldLock } from '../../lock-server/server/questions.ts';
@@ -115,7 +115,7 @@ export class LockServers {
     const told = await this.#once(question, FRESH_MS, async () => {
       const server = (await this.#client(namespace)).server(name);
       await server.reach(lock);
-      return (await server.query({ what: 'lock', name: lock }, lock)).lock;
+      return findServed(server, lock);
     });
     return told ? this.#views(namespace, name, [told])[0] : undefined;
   }
@@ -123,20 +123,10 @@ export class LockServers {
   async #list({ namespace, name }: ServerFacts): Promise<Inside> {
     const server = (await this.#client(namespace)).server(name);
     const { partitions } = await server.reach();
-    const lists = await Promise.all(
-      partitions.map(async (partition) => {
-        const told = await server.query({ what: 'list', partition, after: '' }, partition);
-        return { partition, ...told };
-      }),
-    );
-    const first = lists
-      .flatMap(({ locks }) => locks)
-      .sort((a, b) => (a.lock < b.lock ? -1 : 1))
-      .slice(0, MOST_LOCKS);
-    const recovering = lists.filter(({ isRecovering }) => isRecovering);
+    const { told, total, recovering } = await listServed(server, partitions, MOST_LOCKS);
     const api = leaseApi(this.#cluster.transport, namespace, DEADLINE_MS);
     const ends = await Promise.all(
-      recovering.map(async ({ partition }) => {
+      recovering.map(async (partition) => {
         const read = await api.get(serviceNames(name).partition(partition));
         return read.kind === 'done' ? [recoveredBy(read.body)] : [];
       }),
@@ -144,8 +134,8 @@ export class LockServers {
     const known = ends.flat();
     const until = known.length === 0 ? null : Math.max(...known);
     return {
-      rows: this.#views(namespace, name, first).map(rowOf),
-      total: lists.reduce((sum, { total }) => sum + total, 0),
+      rows: this.#views(namespace, name, told).map(rowOf),
+      total,
       recovering: recovering.length === 0 ? null : { parts: recovering.length, until },
     };
   }
@@ -158,8 +148,7 @@ export class LockServers {
         .filter((one) => one.namespace === namespace)
         .map((one) => [one.lease, one]),
     );
-    const locks = told.map((one) => factsOfServed(one, { namespace, server }, sessions));
-    const snapshot = new Snapshot([...sessions.values(), ...locks], at);
+    const { snapshot, locks } = snapshotOfServed(told, { namespace, server }, sessions, at);
     return locks.map((one) => snapshot.view(one));
   }
 

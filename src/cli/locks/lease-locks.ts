@@ -21,10 +21,10 @@ import {
   type Holder,
 } from '../../recovery/repair/release-by-force.ts';
 import type { ClusterFlags } from '../connection-options.ts';
-import { sayElsewhere } from '../elsewhere.ts';
+import { sayElsewhere, sayNearNames } from '../elsewhere.ts';
 import { refusePart } from '../lock-server/refuse-part.ts';
 import { counted } from '../output/mode-text.ts';
-import { printable } from '../output/text.ts';
+import { printable, shellWord } from '../output/text.ts';
 import { mayHoldFor, partyText, seconds } from '../repair/session-text.ts';
 import { say } from '../stderr.ts';
 import type { Locks, Loser } from './with-locks.ts';
@@ -121,14 +121,14 @@ export function leaseLocks(cluster: Cluster, flags: ClusterFlags): Locks {
       }
     },
 
-    async held(run, name, { attempt }) {
+    async held(run, name, { attempt, ask, force }) {
       const { workshop, namespace } = run;
       await refusePart(workshop.api, name);
       const { lease } = leaseName(name);
       const { record, holder } = await findHolder(workshop, lease, attempt);
       const held = record ? holderIds(record) : [];
       return {
-        record,
+        ...{ record, title: name, argument: shellWord(name) },
         hearing:
           'The holder sees the request at once if it watches the lock, which it does after a second.',
         ask: (reason, holders) =>
@@ -152,6 +152,11 @@ export function leaseLocks(cluster: Cluster, flags: ClusterFlags): Locks {
           : held.length === 0
             ? `nobody holds lock ${name}; the next waiter will take it`
             : `no attempt ${attempt ?? ''} holds lock ${name}; it is held by ${held.join(', ')}`,
+        async elsewhere() {
+          await sayNearNames(name, 'lock', cluster);
+          const how = ask ? ['--ask'] : force ? ['--force'] : [];
+          await sayElsewhere(['release', name, ...how], cluster, flags);
+        },
         note: async (notice) => record !== undefined && run.note(record.lease, notice),
       };
     },

@@ -19,8 +19,7 @@ const MOST_EVENTS = 5;
 
 export async function describe(name: string, flags: DescribeFlags): Promise<number> {
   const cluster = await openCluster(flags);
-  const words = ['describe', name, '--server', flags.server ?? ''];
-  return withLocks(cluster, flags, { words, lock: name }, async (locks) => {
+  return withLocks(cluster, flags, { name: 'describe', lock: name }, async (locks) => {
     const found = await locks.find(name);
     if (!found) return EXIT.noSuchName;
     const { snapshot, facts } = found;

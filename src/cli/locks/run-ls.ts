@@ -4,13 +4,12 @@ import { deadlockLines, listing } from '../output/listing.ts';
 import { jsonListLines } from '../output/json.ts';
 import { printLines } from '../output/stdout.ts';
 import { openCluster } from '../open-cluster.ts';
-import { withLocks, type ListFlags } from './with-locks.ts';
+import { withLocks, type Listed, type ListFlags } from './with-locks.ts';
 
 export async function list(flags: ListFlags): Promise<number> {
   const { allNamespaces = false, output, server } = flags;
   const cluster = await openCluster(flags);
-  const words = ['ls', '--server', server ?? ''];
-  return withLocks(cluster, flags, { words }, async (locks) => {
+  return withLocks(cluster, flags, { name: 'ls' }, async (locks) => {
     const listed = await locks.list(flags);
     const { snapshot, facts } = listed;
     const deadlocks = flags.deadlocks && deadlocksIn(snapshot);
@@ -20,11 +19,7 @@ export async function list(flags: ListFlags): Promise<number> {
         serverTime: new Date(snapshot.at).toISOString(),
         server,
       };
-      const views =
-        server === undefined
-          ? snapshot.views(facts)
-          : facts.map((one) => withoutLease(snapshot.view(one)));
-      await printLines(jsonListLines(head, deadlocks ?? views));
+      await printLines(jsonListLines(head, deadlocks ?? itemsOf(listed)));
     } else if ((deadlocks ?? facts).length === 0) {
       await listed.none();
     } else {
@@ -38,4 +33,8 @@ export async function list(flags: ListFlags): Promise<number> {
     }
     return listed.end();
   });
+}
+
+function* itemsOf({ snapshot, facts }: Listed): Generator<object, void, undefined> {
+  for (const view of snapshot.views(facts)) yield withoutLease(view);
 }

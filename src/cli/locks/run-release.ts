@@ -2,9 +2,7 @@ import { pause } from '../../base/clock.ts';
 import type { Entry } from '../../formats/entry.ts';
 import { checkReason, metadataOf } from '../../formats/metadata.ts';
 import { EXIT } from '../exit-codes.ts';
-import { sayElsewhere, sayNearNames } from '../elsewhere.ts';
 import { counted } from '../output/mode-text.ts';
-import { shellWord } from '../output/text.ts';
 import { repair, type RepairRun } from '../repair/repair-run.ts';
 import { partyText, sessionResult, sessionText } from '../repair/session-text.ts';
 import { withLocks, type HeldLock, type ReleaseFlags } from './with-locks.ts';
@@ -15,12 +13,11 @@ const LOOK_EVERY_MS = 250;
 /** `leasehold release`: asks the holders, which decide themselves, or takes the lock from one of them. */
 export function release(name: string, flags: ReleaseFlags): Promise<number> {
   checkReason(flags.reason ?? '');
-  const { ask: isAsked, server = '' } = flags;
-  const words = ['release', name, '--server', server, isAsked ? '--ask' : '--force'];
+  const command = { name: 'release', lock: name, options: [flags.ask ? '--ask' : '--force'] };
   return repair(flags, (run) =>
-    withLocks(run.cluster, flags, { words, lock: name }, async (locks) => {
+    withLocks(run.cluster, flags, command, async (locks) => {
       const lock = await locks.held(run, name, flags);
-      return isAsked ? ask(run, name, lock, flags) : take(run, name, lock, flags);
+      return flags.ask ? ask(run, name, lock, flags) : take(run, name, lock, flags);
     }),
   );
 }
@@ -39,12 +36,12 @@ async function ask(
     const by = attempt ? ` by ${attempt}` : '';
     run.complain(
       unreadable === undefined
-        ? `nobody holds lock ${name}${ofServer(flags)}${by} in namespace ${run.namespace}`
+        ? `nobody holds lock ${lock.title}${by} in namespace ${run.namespace}`
         : `nobody can be asked for lock ${name}: the annotation of its holder ${unreadable} cannot be read`,
     );
-    return notHeld(run, name, lock, flags);
+    return notHeld(lock);
   }
-  run.line(`Lock ${name}${ofServer(flags)} in namespace ${run.namespace}`);
+  run.line(`Lock ${lock.title} in namespace ${run.namespace}`);
   run.facts([
     ...holders.map((holder) => ['holder', holderText(holder)] as const),
     ['reason', given === '' ? 'none' : given],
@@ -71,9 +68,8 @@ async function ask(
   if (kept === null) run.line('Whether it was released is unknown.');
   else if (kept.length === 0) run.line('It was released.');
   else {
-    const on = server === undefined ? '' : ` --server ${shellWord(server)}`;
     run.line(
-      `After ${String(PATIENCE_MS / 1_000)}s it is still held by ${kept.join(', ')}. What else you can do: leasehold describe ${shellWord(name)}${on} -n ${run.namespace}`,
+      `After ${String(PATIENCE_MS / 1_000)}s it is still held by ${kept.join(', ')}. What else you can do: leasehold describe ${lock.argument} -n ${run.namespace}`,
     );
   }
   await run.report({ result: 'asked', asked, kept, eventWritten });
@@ -111,7 +107,7 @@ async function take(
       return EXIT.usage;
     }
     run.complain(lock.nobody);
-    return notHeld(run, name, lock, flags);
+    return notHeld(lock);
   }
   const { id, entry, session, warning } = holder;
   const { queue, served } = record;
@@ -119,7 +115,7 @@ async function take(
   const waiting = served?.waiting ?? queue.length;
   const others = (served?.holding ?? idsOf(record).length) - 1;
   const identity = (session && 'identity' in session && session.identity) || '(unknown)';
-  run.line(`Lock ${name}${ofServer(flags)} in namespace ${run.namespace}`);
+  run.line(`Lock ${lock.title} in namespace ${run.namespace}`);
   run.facts([
     ['holder', `${identity}, attempt ${id}`],
     ...(others > 0 ? [['beside', counted(others, 'other holder')] as const] : []),
@@ -170,27 +166,16 @@ async function take(
   return 0;
 }
 
-/** Says where else a lock may be that nobody holds or waits for. */
-async function notHeld(
-  run: RepairRun,
-  name: string,
-  { record }: HeldLock,
-  flags: ReleaseFlags,
-): Promise<number> {
-  if (record) return EXIT.unchanged;
-  if (flags.server === undefined) await sayNearNames(name, 'lock', run.cluster);
-  const how = flags.ask ? ['--ask'] : flags.force && flags.server === undefined ? ['--force'] : [];
-  await sayElsewhere(['release', name, ...how], run.cluster, flags);
+/** @returns the exit code */
+async function notHeld(lock: HeldLock): Promise<number> {
+  if (lock.record) return EXIT.unchanged;
+  await lock.elsewhere();
   return EXIT.noSuchName;
 }
 
 /** The attempts of all holders, including those that cannot be read. */
 function idsOf({ holders, unreadableHolders }: NonNullable<HeldLock['record']>): string[] {
   return [...holders.map(({ id }) => id), ...unreadableHolders];
-}
-
-function ofServer({ server }: ReleaseFlags): string {
-  return server === undefined ? '' : ` of server ${server}`;
 }
 
 function holderText(holder: Entry): string {

@@ -1,4 +1,5 @@
 import { untilOver } from '../../base/abort.ts';
+import { withoutLease } from '../../inspect/served.ts';
 import { Failure } from '../exit-code-of.ts';
 import { EXIT, exitCodeOfSignal } from '../exit-codes.ts';
 import { openCluster } from '../open-cluster.ts';
@@ -19,10 +20,9 @@ export async function watch(flags: WatchFlags, signals: SignalHandling): Promise
   let state: 'new' | 'hears' | 'fails' = 'new';
   const viewer: Viewer = {
     changed(change) {
-      const served = server === undefined ? {} : { lease: null, server };
       const line =
         output === 'json'
-          ? jsonLine({ ...change, ...served })
+          ? jsonLine(withoutLease(change))
           : changeLine(change, { namespaces: allNamespaces });
       void print(`${line}\n`);
     },
@@ -37,8 +37,7 @@ export async function watch(flags: WatchFlags, signals: SignalHandling): Promise
       state = 'fails';
     },
   };
-  const words = ['watch', name ?? '', '--server', server ?? ''];
-  return withLocks(cluster, flags, { words, lock: name }, async (locks) => {
+  return withLocks(cluster, flags, { name: 'watch', lock: name }, async (locks) => {
     await locks.follow(flags, viewer, signals.waiting);
     return exitCodeOfSignal(signals.received ?? 'SIGINT');
   });

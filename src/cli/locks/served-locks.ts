@@ -5,16 +5,24 @@ import { foundBy } from '../../cluster/status-error.ts';
 import { leaseName } from '../../formats/lease-name.ts';
 import { parseRecord } from '../../formats/record.ts';
 import type { Entry } from '../../formats/entry.ts';
-import type { Leasehold } from '../../index.ts';
 import { ChangeTracker } from '../../inspect/changes.ts';
 import type { LockFacts, SessionFacts } from '../../inspect/facts.ts';
 import { listLeases } from '../../inspect/list.ts';
-import { attemptOf, factsOfServed, keyOf, unreadSession } from '../../inspect/served.ts';
-import { Snapshot } from '../../inspect/snapshot.ts';
+import {
+  attemptOf,
+  factsOfServed,
+  findServed,
+  keyOf,
+  listServed,
+  snapshotOfServed,
+  unreadSession,
+} from '../../inspect/served.ts';
+import type { Snapshot } from '../../inspect/snapshot.ts';
 import { eventsOf } from '../../inspect/surroundings.ts';
 import { leaseApi } from '../../lease/lease-api.ts';
+import type { LockServer } from '../../lock-server/client/lock-server.ts';
 import { PARTITIONS, partitionOf } from '../../lock-server/server/messages.ts';
-import type { ToldList, ToldLock } from '../../lock-server/server/questions.ts';
+import type { ToldLock } from '../../lock-server/server/questions.ts';
 import { membersOf, serviceNames } from '../../lock-server/server/service-names.ts';
 import { readSession } from '../../session/session-state.ts';
 import { openForServers, type ClusterFlags } from '../connection-options.ts';
@@ -34,8 +42,6 @@ const WATCH_EVERY_MS = 1_000;
 /** More would flood a terminal. */
 const MOST_IN_TERMINAL = 500;
 
-type Server = ReturnType<Leasehold['server']>;
-
 /**
  * Lets `work` use the locks of a lock server. Connects as an application does: with a session of its own.
  * If the servers cannot be reached from here, it names the command to run in a Pod.
@@ -45,7 +51,7 @@ type Server = ReturnType<Leasehold['server']>;
 export async function withServer(
   cluster: Cluster,
   flags: ClusterFlags & { readonly server: string },
-  { words, lock }: Command,
+  { name: command, lock, options = [] }: Command,
   work: (locks: Locks) => Promise<number>,
 ): Promise<number> {
   const { server: name } = flags;
@@ -77,6 +83,7 @@ export async function withServer(
     cluster,
     members.map(({ session }) => session),
   );
+  const words = [command, ...(lock === undefined ? [] : [lock]), '--server', name, ...options];
   const inPod = pod === undefined ? [] : [pod, '-n', namespace, '--', 'leasehold', ...words];
   // Before the client closes, which takes a moment.
   say(printable(unreachable(name, troubles, inPod)));
@@ -100,25 +107,20 @@ function unreachable(
 function servedLocks(
   cluster: Cluster,
   flags: ClusterFlags,
-  server: Server,
+  server: LockServer,
   partitions: readonly number[],
 ): Locks {
   const { transport, clock, namespace } = cluster;
   const printableName = printable(server.name);
   const place = `server ${printableName}`;
-  const lockNamed = async (name: string): Promise<ToldLock | undefined> =>
-    (await server.query({ what: 'lock', name }, name)).lock ?? undefined;
   /** With these begin Events about one lock, as they are all about the Lease of the server. */
   const about = (name: string): string => `lock ${JSON.stringify(name)}: `;
   const { service } = serviceNames(server.name);
   return {
     async list({ output }) {
       const most = process.stdout.isTTY && output !== 'json' ? MOST_IN_TERMINAL : Infinity;
-      const lists = await Promise.all(partitions.map((part) => locksIn(server, part, most)));
-      const told = lists.flatMap((list) => list.locks).sort((a, b) => (a.lock < b.lock ? -1 : 1));
-      const { snapshot, locks } = await snapshotOf(cluster, server.name, told.slice(0, most));
-      const total = lists.reduce((sum, list) => sum + list.total, 0);
-      const recovering = lists.filter(({ isRecovering }) => isRecovering).length;
+      const { told, total, recovering } = await listServed(server, partitions, most);
+      const { snapshot, locks } = await snapshotOf(cluster, server.name, told);
       const missing = PARTITIONS - partitions.length;
       const parts = (count: number): string =>
         `${counted(count, 'part')} of ${String(PARTITIONS)} of ${printableName}`;
@@ -134,9 +136,9 @@ function servedLocks(
               `these are the first ${String(locks.length)} of ${String(total)} locks; for all of them: leasehold ls --server ${shellWord(server.name)} | less`,
             );
           }
-          if (recovering > 0) {
+          if (recovering.length > 0) {
             say(
-              `${parts(recovering)} changed servers a moment ago: locks may be missing above, run this again`,
+              `${parts(recovering.length)} changed servers a moment ago: locks may be missing above, run this again`,
             );
           }
           if (missing === 0) return 0;
@@ -149,7 +151,7 @@ function servedLocks(
     },
 
     async find(name) {
-      const told = await lockNamed(name);
+      const told = await findServed(server, name);
       if (!told) {
         say(
           `nobody holds lock ${printable(name)} of ${place} in namespace ${namespace}, or waits for it`,
@@ -170,12 +172,13 @@ function servedLocks(
 
     async follow({ name = '' }, viewer, signal) {
       const tracker = new ChangeTracker(clock, (change) => {
-        if (change.name === name && !change.type.startsWith('session-')) viewer.changed(change);
+        if (change.name !== name || change.type.startsWith('session-')) return;
+        viewer.changed({ ...change, server: server.name });
       });
       let before: string | undefined;
       while (!signal.aborted) {
         try {
-          const told = await lockNamed(name);
+          const told = await findServed(server, name);
           const text = JSON.stringify(told ?? null);
           if (text !== before) {
             const { snapshot } = await snapshotOf(cluster, server.name, told ? [told] : []);
@@ -195,7 +198,7 @@ function servedLocks(
     },
 
     async held(run, name, { ask, attempt }) {
-      const told = await lockNamed(name);
+      const told = await findServed(server, name);
       const record = told && factsOfServed(told, { namespace, server: server.name }, new Map());
       const [entry, ...others] = (record?.holders ?? []).filter(
         ({ id }) => attempt === undefined || id === attempt,
@@ -203,6 +206,8 @@ function servedLocks(
       const by = attempt === undefined ? '' : ` by ${attempt}`;
       return {
         record,
+        title: `${name} of server ${server.name}`,
+        argument: `${shellWord(name)} --server ${shellWord(server.name)}`,
         hearing: 'The holder sees the request at once.',
         async ask(reason, holders) {
           const asked: string[] = [];
@@ -212,7 +217,7 @@ function servedLocks(
           }
           return asked;
         },
-        attempts: async () => (await lockNamed(name))?.holders.map(attemptOf) ?? [],
+        attempts: async () => (await findServed(server, name))?.holders.map(attemptOf) ?? [],
         holder:
           ask || !record || !entry || others.length > 0
             ? undefined
@@ -224,6 +229,7 @@ function servedLocks(
                 take: () => take(server, name, entry, record.holders),
               },
         nobody: `nobody holds lock ${name} of server ${server.name}${by} in namespace ${namespace}`,
+        elsewhere: () => sayElsewhere(['release', name, ...(ask ? ['--ask'] : [])], cluster, flags),
         async note(notice) {
           const found = foundBy(await run.workshop.api.get(service), `lock server ${server.name}`);
           if (!found) return false;
@@ -235,7 +241,7 @@ function servedLocks(
 }
 
 async function take(
-  server: Server,
+  server: LockServer,
   name: string,
   holder: Entry,
   before: readonly Entry[],
@@ -262,17 +268,6 @@ async function take(
   };
 }
 
-/** The first locks of a part by name, at least `most` if there are so many. */
-async function locksIn(server: Server, partition: number, most: number): Promise<ToldList> {
-  const locks = new Map<string, ToldLock>();
-  for (let after = ''; ;) {
-    const list = await server.query({ what: 'list', partition, after }, partition);
-    for (const lock of list.locks) locks.set(lock.lock, lock);
-    if (list.isComplete || locks.size >= most) return { ...list, locks: [...locks.values()] };
-    after = list.locks.at(-1)?.lock ?? '';
-  }
-}
-
 /** These locks, together with the sessions of their holders and waiters. */
 async function snapshotOf(
   { transport, clock, namespace }: Cluster,
@@ -294,6 +289,5 @@ async function snapshotOf(
       sessions.set(session, unreadSession(session, namespace, at));
     }
   }
-  const locks = told.map((lock) => factsOfServed(lock, { namespace, server }, sessions));
-  return { snapshot: new Snapshot([...sessions.values(), ...locks], at), locks };
+  return snapshotOfServed(told, { namespace, server }, sessions, at);
 }

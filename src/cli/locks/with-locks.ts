@@ -48,7 +48,7 @@ export interface ReleaseFlags extends RepairFlags {
   readonly server?: string;
 }
 
-interface Listed {
+export interface Listed {
   readonly snapshot: Snapshot;
   readonly facts: readonly Facts[];
   /** Says that there is none, and where else it may be. */
@@ -65,7 +65,7 @@ interface Found {
 }
 
 export interface Viewer {
-  changed(change: Change): void;
+  changed(change: Change & { readonly server?: string }): void;
   /**
    * Changes arrive from here on.
    *
@@ -79,6 +79,10 @@ export interface Viewer {
 
 /** A lock that people ask for or take. */
 export interface HeldLock {
+  /** Its name for people, with that of its lock server. */
+  readonly title: string;
+  /** Its name in a command line, with the flag for its lock server. */
+  readonly argument: string;
   /** Undefined if nobody holds it or waits for it. */
   readonly record:
     Pick<LockFacts, 'holders' | 'queue' | 'unreadableHolders' | 'served'> | undefined;
@@ -92,6 +96,8 @@ export interface HeldLock {
   readonly holder: Loser | undefined;
   /** Why there is none. */
   readonly nobody: string;
+  /** Says where else it may be, if it has no record. */
+  elsewhere(): Promise<void>;
   /** Writes an Event about the lock. Returns false if that fails. */
   note(notice: Notice): Promise<boolean>;
 }
@@ -124,10 +130,11 @@ interface NotTaken {
 }
 
 export interface Command {
-  /** Without flags of the cluster. */
-  readonly words: readonly string[];
+  readonly name: string;
   /** The only lock that it needs. */
   readonly lock?: string | undefined;
+  /** Without those of the cluster and the server. */
+  readonly options?: readonly string[];
 }
 
 /**
