@@ -2,7 +2,7 @@ import { pause, type Clock } from '../base/clock.ts';
 import type { LeaseholdError } from '../base/errors.ts';
 import type { Observer } from '../base/events.ts';
 import type { Failure } from '../cluster/outcome.ts';
-import { errorOf, isTemporary, waitAsked } from '../cluster/status-error.ts';
+import { errorOf, isTemporary, retryAfterOf } from '../cluster/status-error.ts';
 
 /** Resolves with `true` when it is time to retry, and with `false` if a retry is useless. */
 export type TryAgain = (outcome: Failure) => Promise<boolean>;
@@ -36,7 +36,7 @@ export function untilReached(
       const error = `${notReached(outcome).message}; trying again`;
       observe({ type: 'api-trouble', lease: '', error });
     }
-    await pause(clock, Math.min(left, Math.max(retry, waitAsked(outcome))));
+    await pause(clock, Math.min(left, Math.max(retry, retryAfterOf(outcome))));
     retry = Math.min(MOST_RETRY_MS, retry * 2);
     return true;
   };

@@ -32,7 +32,7 @@ export class Principal {
  * Whether the guard wants dead holders to be removed from the record before the lock is deleted. It
  * cannot check the time of a deletion.
  */
-export function guardAsksToEmpty(message: string): boolean {
+export function guardSaysEmpty(message: string): boolean {
   return message.includes('leasehold-guard/delete: ');
 }
 

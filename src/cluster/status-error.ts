@@ -86,7 +86,7 @@ function refusal(refused: Refused, action: string, permission: string): Leasehol
 const GUARD_WAIT_MS = 1_000;
 
 /** How long to leave the server alone before trying again: milliseconds. */
-export function waitAsked(outcome: Exclude<Outcome<unknown>, { kind: 'done' }>): number {
+export function retryAfterOf(outcome: Exclude<Outcome<unknown>, { kind: 'done' }>): number {
   const asked = outcome.retryAfter ?? 0;
   const isGuard = outcome.kind === 'refused' && guardSaysWait(outcome.message);
   return isGuard ? Math.max(GUARD_WAIT_MS, asked) : asked;

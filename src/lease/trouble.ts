@@ -6,7 +6,7 @@ import type { Wakeup } from '../base/wakeup.ts';
 import type { LeaseApi } from './lease-api.ts';
 import type { LeaseView } from './lease-view.ts';
 import { isConflict, isMissing, type Failure, type Outcome } from '../cluster/outcome.ts';
-import { errorOf, isTemporary, waitAsked } from '../cluster/status-error.ts';
+import { errorOf, isTemporary, retryAfterOf } from '../cluster/status-error.ts';
 
 const FIRST_RETRY_MS = 20;
 const MOST_RETRY_MS = 2_000;
@@ -104,7 +104,10 @@ export class Trouble {
     const error = errorOf(outcome, `${action} ${this.#how.what}`);
     if (!this.#mayPass(outcome, this.#past)) throw error;
     this.#tell(error, this.#past);
-    const delay = Math.max(waitAsked(outcome), this.#retry * (0.5 + this.#source.parts.random()));
+    const delay = Math.max(
+      retryAfterOf(outcome),
+      this.#retry * (0.5 + this.#source.parts.random()),
+    );
     this.#retry = Math.min(this.#how.most, this.#retry * 2);
     return delay;
   }

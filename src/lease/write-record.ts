@@ -1,6 +1,6 @@
 import type { Clock } from '../base/clock.ts';
 import type { Outcome } from '../cluster/outcome.ts';
-import { guardAsksToEmpty } from '../cluster/principal.ts';
+import { guardSaysEmpty } from '../cluster/principal.ts';
 import { microTime, type Lease } from '../formats/lease.ts';
 import type { LockRecord } from '../formats/record.ts';
 import { emptiedLease, settledLease, type RecordChange } from '../formats/settle.ts';
@@ -21,7 +21,7 @@ export async function writeRecord(
 ): Promise<Written> {
   if (change.action === 'delete') {
     const outcome = await api.remove(record.lease);
-    const mustEmpty = outcome.kind === 'refused' && guardAsksToEmpty(outcome.message);
+    const mustEmpty = outcome.kind === 'refused' && guardSaysEmpty(outcome.message);
     if (!mustEmpty) return { outcome, lease: undefined };
   }
   const now = microTime(clock.wall());

@@ -22,22 +22,22 @@ interface Sharing {
   /** Whether one more caller may hold by this entry. `isNew`: it has waited together with the one that was granted. */
   mayJoin(entry: HolderEntry, isNew: boolean): boolean;
   /** Whether the process may ask for another entry while it has this one. */
-  readonly mayAskBeside: boolean;
+  readonly mayAcquireBeside: boolean;
 }
 
 const SHARING: Readonly<Record<Mode, Sharing>> = {
   /** One after the other. */
   exclusive: {
     mayJoin: (entry) => entry.holds.size === 0 && entry.mayBeHandedOver,
-    mayAskBeside: false,
+    mayAcquireBeside: false,
   },
   /** All who wait together; later ones only while no other process waits, so that writers do not starve. */
   shared: {
     mayJoin: (entry, isNew) => isNew || entry.othersWaitedLately === false,
-    mayAskBeside: true,
+    mayAcquireBeside: true,
   },
   /** An entry holds as many permits as one caller wants. */
-  permit: { mayJoin: () => false, mayAskBeside: true },
+  permit: { mayJoin: () => false, mayAcquireBeside: true },
 };
 
 /** The acquisition for the caller that waits first. */
@@ -126,7 +126,7 @@ export class Cohort implements Granter {
     const open = [...this.#entries].find((entry) => this.#mayJoin(entry) && entry.isOpen);
     if (open) return open.give(this, caller, 'local');
     const giveWay = new AbortController();
-    if (!this.#sharing.mayAskBeside) {
+    if (!this.#sharing.mayAcquireBeside) {
       if (this.#acquiring || this.#giveWay || this.#blocking) return undefined;
       this.#giveWay = giveWay;
     }
@@ -209,7 +209,7 @@ export class Cohort implements Granter {
 
   /** The entry that has to leave before this process asks for another one. */
   get #blocking(): HolderEntry | undefined {
-    if (this.#sharing.mayAskBeside) return undefined;
+    if (this.#sharing.mayAcquireBeside) return undefined;
     return [...this.#entries].find((entry) => entry.mode === this.target.spec.mode);
   }
 

@@ -132,8 +132,8 @@ export class Observation {
   #challenge(record: LockRecord, index: number): void {
     const { deaths, parts } = this.#target.context;
     const asked = new Set<string>();
-    const askedAt = ({ id }: Entry): number => this.#challenges.get(id)?.asked ?? -1;
-    for (const entry of [...record.holders].sort((a, b) => askedAt(a) - askedAt(b))) {
+    const challengedAt = ({ id }: Entry): number => this.#challenges.get(id)?.asked ?? -1;
+    for (const entry of [...record.holders].sort((a, b) => challengedAt(a) - challengedAt(b))) {
       if (deaths.isDead(entry) || entry.version > FORMAT_VERSION) continue;
       // A dead one does not answer.
       if (deaths.delayLeft(entry) > 0) continue;

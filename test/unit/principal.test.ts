@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { guardAsksToEmpty, guardSaysWait, Principal } from '../../src/cluster/principal.ts';
+import { guardSaysEmpty, guardSaysWait, Principal } from '../../src/cluster/principal.ts';
 
 const denied =
   "leases.coordination.k8s.io \"x\" is forbidden: ValidatingAdmissionPolicy 'leasehold-guard' with binding 'leasehold-guard-namespace' denied request: ";
@@ -31,6 +31,6 @@ test('only refusals by the clock, or by a session that lives, pass with time', (
 });
 
 test('a deletion for the dead is asked to be an emptied record first', () => {
-  expect(guardAsksToEmpty(`${denied}leasehold-guard/delete: held by others`)).toBe(true);
-  expect(guardAsksToEmpty(`${denied}leasehold-guard/held: held by x`)).toBe(false);
+  expect(guardSaysEmpty(`${denied}leasehold-guard/delete: held by others`)).toBe(true);
+  expect(guardSaysEmpty(`${denied}leasehold-guard/held: held by x`)).toBe(false);
 });

@@ -47,13 +47,13 @@ export function givenCredentials(
   first?: Given,
 ): Credentials {
   let last = first;
-  let askedAt = 0;
+  let calledAt = 0;
   let asking: Promise<Given> | undefined;
   /** Until when the last answer is valid. Undefined without an answer. */
   let standsUntil: number | undefined;
   let running = 0;
   const start = (refused: boolean): Promise<Given> => {
-    askedAt = clock.now();
+    calledAt = clock.now();
     standsUntil = undefined;
     running += 1;
     const end = (pause: number): void => {
@@ -75,7 +75,7 @@ export function givenCredentials(
   const isOver = (): boolean => {
     if (standsUntil !== undefined) return clock.now() >= standsUntil;
     const patience = PATIENCE_MS * 2 ** Math.max(0, running - MOST_AT_ONCE + 1);
-    return !source.interactive && clock.now() - askedAt > patience;
+    return !source.interactive && clock.now() - calledAt > patience;
   };
   return {
     get certificate() {

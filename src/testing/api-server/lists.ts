@@ -78,7 +78,7 @@ export function list({ store }: Context, selection: Selection, options: ListOpti
     throw new StatusError(410, 'Expired', CONTINUE_EXPIRED, undefined, next);
   }
   const relativeKey = (object: KubeObject): string => keyOf(object).slice(selection.prefix.length);
-  const revision = from && from.revision > 0 ? from.revision : revisionAsked(store, options);
+  const revision = from && from.revision > 0 ? from.revision : wantedRevision(store, options);
   const rest = selected(store, selection, revision).filter(
     (object) => from === undefined || relativeKey(object) > from.after,
   );
@@ -101,7 +101,7 @@ export function list({ store }: Context, selection: Selection, options: ListOpti
   };
 }
 
-function revisionAsked(store: Store, options: ListOptions): number {
+function wantedRevision(store: Store, options: ListOptions): number {
   const asked = parseVersion(options.resourceVersion, (why) =>
     badRequest(`invalid resource version: ${why}`),
   );

@@ -226,7 +226,7 @@ export const locks: Rules = {
     rule: 'If it refuses a DELETE for a dead holder, the client removes the entries first',
     without: 'In a guarded namespace, the record of a dead holder is never deleted.',
     file: 'src/lease/write-record.ts',
-    find: 'guardAsksToEmpty(outcome.message)',
+    find: 'guardSaysEmpty(outcome.message)',
     replace: 'false',
     shownBy: { test: 'test/virtual/revoke.test.ts' },
   },
