@@ -155,9 +155,9 @@ export const sessions: Rules = {
     rule: 'each when its work has ended',
     without: 'Others get the lock while the work of the last holder still stops.',
     file: 'src/lock/holder-entry.ts',
-    find: 'super.lost(reason);',
+    find: 'super.lost(reason, loss);',
     replace: `
-      super.lost(reason);
+      super.lost(reason, loss);
       void this.takeOut();
     `,
     shownBy: { test: 'test/virtual/deleted-session.test.ts' },
