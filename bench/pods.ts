@@ -8,6 +8,7 @@ import { buildProjectImage } from '../test/cluster/image/project.ts';
 import { startNode } from '../test/cluster/node/node.ts';
 import { surroundingsVariable } from '../test/e2e/surroundings.ts';
 import { World } from '../test/e2e/world.ts';
+import { serverDeaths } from './lock-server/in-pods.ts';
 import { ownAddressFor } from './peers/own-address.ts';
 import { startPostgres } from './peers/postgres.ts';
 import { checkPeers } from './peers/programs.ts';
@@ -26,14 +27,17 @@ interface Counts {
   /** Each takes longer than a ttl. */
   readonly slow: number;
   readonly updates: number;
+  /** Each takes half a minute. */
+  readonly servers: number;
 }
 
 /**
  * Recovery and hand-over of real Pods on a real node, all of them killed in the same way: under
  * `leasehold run`, beside PostgreSQL's advisory lock; alone, beside client-go and redlock; under the
- * operator, and client-go's beside it. And the time without a leader in a rolling update.
+ * operator, and client-go's beside it. And the time without a leader in a rolling update, and what the death
+ * of a lock server costs.
  *
- * `npm run bench -- pods --supervised 20 --slow 3 --reclaimed 6 --updates 3` says how often, 0 for not at all.
+ * `npm run bench -- pods --supervised 20 --slow 3 --reclaimed 6 --updates 3 --servers 20` says how often, 0 for not at all.
  */
 export async function measure(): Promise<Figure[]> {
   checkPeers('postgres', 'redis');
@@ -53,7 +57,11 @@ export async function measure(): Promise<Figure[]> {
     await writeFile(path, JSON.stringify({ kubeconfig, image, kubectl: await findKubectl() }));
     process.env[surroundingsVariable] = path;
     const host = await ownAddressFor(new URL(node.cluster.url).hostname);
-    return [...(await deaths(host, counts)), ...(await rollingUpdates(counts.updates))];
+    return [
+      ...(await deaths(host, counts)),
+      ...(await rollingUpdates(counts.updates)),
+      ...(await lockServers(counts.servers)),
+    ];
   } finally {
     await node.stop();
     await rm(directory, { recursive: true });
@@ -68,6 +76,7 @@ function countsOf(words: readonly string[]): Counts {
       slow: { type: 'string', default: '3' },
       reclaimed: { type: 'string', default: '6' },
       updates: { type: 'string', default: '3' },
+      servers: { type: 'string', default: '0' },
     },
   });
   return {
@@ -75,6 +84,7 @@ function countsOf(words: readonly string[]): Counts {
     slow: Number(values.slow),
     reclaimed: Number(values.reclaimed),
     updates: Number(values.updates),
+    servers: Number(values.servers),
   };
 }
 
@@ -91,6 +101,16 @@ async function deaths(host: string, counts: Counts): Promise<Figure[]> {
       // The last, as the operator stays.
       ...(await reclaimedDeaths(world, counts.reclaimed)),
     ];
+  } finally {
+    await world.end();
+  }
+}
+
+async function lockServers(rounds: number): Promise<Figure[]> {
+  if (rounds === 0) return [];
+  const world = await World.create();
+  try {
+    return await serverDeaths(world, rounds);
   } finally {
     await world.end();
   }

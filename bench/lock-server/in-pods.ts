@@ -1,0 +1,89 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Lease } from '../../src/formats/lease.ts';
+import { factsOf } from '../../src/inspect/facts.ts';
+import { Snapshot } from '../../src/inspect/snapshot.ts';
+import { childOf } from '../../test/cli/program.ts';
+import { beginOrders, longestWait } from '../../test/e2e/orders.ts';
+import type { World } from '../../test/e2e/world.ts';
+import { hostProcess } from '../proc.ts';
+import type { Figure } from '../report.ts';
+import { median } from '../statistics.ts';
+
+const lookMilliseconds = 500;
+/** The application reports once a second: the waits of a handover are not those of the next death. */
+const settledMilliseconds = (): number => 1_500 + Math.random() * 1_000;
+
+interface Death {
+  readonly name: string;
+  readonly meaning: string;
+  readonly atMost: number;
+  /** Resolves when the server has ended. */
+  happen(world: World, pod: string, init: number): Promise<void> | void;
+}
+
+/** Each Pod has them once, as supervisor and kubelet delay a server that ends again and again. */
+const deaths: readonly Death[] = [
+  {
+    ...{ name: 'serverProcess', meaning: 'SIGKILL of its process', atMost: 300 },
+    // The init has started the supervisor, and that the server.
+    happen: (_world, _pod, init) => void process.kill(childOf(childOf(init)), 'SIGKILL'),
+  },
+  {
+    ...{ name: 'serverContainer', meaning: 'SIGKILL of its whole container', atMost: 2_000 },
+    happen: (_world, _pod, init) => void process.kill(init, 'SIGKILL'),
+  },
+  {
+    ...{ name: 'serverPod', meaning: 'a deletion of its Pod by force', atMost: 2_000 },
+    async happen(world, pod) {
+      await world.deletePodByForce(pod);
+      await world.story.untilEnded([pod]);
+    },
+  },
+];
+
+/** One of two lock servers dies, with the operator, while three Pods take hundreds of locks a second. */
+export async function serverDeaths(world: World, rounds: number): Promise<Figure[]> {
+  await beginOrders(world);
+  const waits = deaths.map((): number[] => []);
+  for (let round = 0; round < rounds; round += 1) {
+    const [pod = ''] = await untilBalanced(world);
+    for (const [kind, death] of deaths.entries()) {
+      await untilBalanced(world);
+      await world.untilSessionsAreOld(pod);
+      await sleep(settledMilliseconds());
+      const { status } = await world.pod(pod);
+      const init = hostProcess(status.containerStatuses?.[0]?.containerID ?? '', 1);
+      const from = Date.now();
+      await death.happen(world, pod, init);
+      waits[kind]?.push(await longestWait(world, from));
+    }
+  }
+  const lost = world.story.told('lost').filter(({ pod }) => pod.startsWith('app-'));
+  return [
+    ...deaths.map(({ name, meaning, atMost }, kind) => {
+      const all = waits[kind] ?? [];
+      const each = all.map((ms) => ms.toFixed(0)).join(', ');
+      return {
+        ...{ name: `${name}Ms`, value: median(all), atMost },
+        meaning: `longest wait for a free lock after ${meaning}, worst ${Math.max(...all).toFixed(0)}: ${each}`,
+      };
+    }),
+    { name: 'serverLost', value: lost.length, atMost: 0, meaning: 'held locks that were lost' },
+  ];
+}
+
+/** Waits until each of the two servers has half of the locks. Resolves with their Pods. */
+async function untilBalanced(world: World): Promise<string[]> {
+  const path = world.path('/apis/coordination.k8s.io/v1', 'leases');
+  for (;;) {
+    const { items } = await world.client.expect<{ items: Lease[] }>('GET', path);
+    const snapshot = new Snapshot(items.map(factsOf), Date.now());
+    const pods = snapshot.facts
+      .filter((one) => one.kind === 'server')
+      .map((one) => snapshot.view(one))
+      .flatMap(({ servers, parts }) => servers.filter((server) => 2 * server.parts === parts))
+      .flatMap(({ pod }) => pod ?? []);
+    if (pods.length === 2) return pods;
+    await sleep(lookMilliseconds);
+  }
+}
