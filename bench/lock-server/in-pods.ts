@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Lease } from '../../src/formats/lease.ts';
 import { factsOf } from '../../src/inspect/facts.ts';
 import { Snapshot } from '../../src/inspect/snapshot.ts';
+import { PARTITIONS } from '../../src/lock-server/server/messages.ts';
 import { childOf } from '../../test/cli/program.ts';
 import { beginOrders, longestWait } from '../../test/e2e/orders.ts';
 import type { World } from '../../test/e2e/world.ts';
@@ -9,7 +10,10 @@ import { hostProcess } from '../proc.ts';
 import type { Figure } from '../report.ts';
 import { median } from '../statistics.ts';
 
+/** As the chart has it by default. */
+const replicas = 3;
 const lookMilliseconds = 500;
+const longestMilliseconds = 120_000;
 /** The application reports once a second: the waits of a handover are not those of the next death. */
 const settledMilliseconds = (): number => 1_500 + Math.random() * 1_000;
 
@@ -41,7 +45,7 @@ const deaths: readonly Death[] = [
   },
 ];
 
-/** One of two lock servers dies, with the operator, while three Pods take hundreds of locks a second. */
+/** One of three lock servers dies, with the operator, while three Pods take hundreds of locks a second. */
 export async function serverDeaths(world: World, rounds: number): Promise<Figure[]> {
   await beginOrders(world);
   const waits = deaths.map((): number[] => []);
@@ -55,7 +59,9 @@ export async function serverDeaths(world: World, rounds: number): Promise<Figure
       const init = hostProcess(status.containerStatuses?.[0]?.containerID ?? '', 1);
       const from = Date.now();
       await death.happen(world, pod, init);
-      waits[kind]?.push(await longestWait(world, from));
+      const wait = await longestWait(world, from);
+      console.error(`${death.name}: ${wait.toFixed(0)} ms`);
+      waits[kind]?.push(wait);
     }
   }
   const lost = world.story.told('lost').filter(({ pod }) => pod.startsWith('app-'));
@@ -72,18 +78,21 @@ export async function serverDeaths(world: World, rounds: number): Promise<Figure
   ];
 }
 
-/** Waits until each of the two servers has half of the locks. Resolves with their Pods. */
+/** Waits until each server has its share of the locks. Resolves with their Pods. */
 async function untilBalanced(world: World): Promise<string[]> {
   const path = world.path('/apis/coordination.k8s.io/v1', 'leases');
-  for (;;) {
+  for (const until = Date.now() + longestMilliseconds; Date.now() < until;) {
     const { items } = await world.client.expect<{ items: Lease[] }>('GET', path);
     const snapshot = new Snapshot(items.map(factsOf), Date.now());
     const pods = snapshot.facts
       .filter((one) => one.kind === 'server')
       .map((one) => snapshot.view(one))
-      .flatMap(({ servers, parts }) => servers.filter((server) => 2 * server.parts === parts))
+      .filter(({ state }) => state === 'serving')
+      .flatMap(({ servers }) => servers)
+      .filter(({ parts }) => parts > 0 && parts <= Math.ceil(PARTITIONS / replicas))
       .flatMap(({ pod }) => pod ?? []);
-    if (pods.length === 2) return pods;
+    if (pods.length === replicas) return pods;
     await sleep(lookMilliseconds);
   }
+  throw new Error(`the servers have not divided the locks among ${String(replicas)} Pods`);
 }
