@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { platform } from 'node:os';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { sum } from '../../bench/statistics.ts';
 import { ApiServer } from '../../src/testing/index.ts';
 import { useDirectory } from '../cli/directory.ts';
 import { Program, eventually } from '../cli/program.ts';
@@ -71,11 +72,16 @@ describe('leasehold operator', () => {
       // Watches are served when they end.
       const isOver = (request: string): boolean => !/[?&]watch=/.test(request);
       await eventually('a count of all requests, those of its election included', async () => {
-        const counts = (await metrics()).matchAll(
-          /^leasehold_api_requests_total\{verb="(?!watch").*\} (\d+)$/gm,
-        );
-        const counted = [...counts].reduce((sum, [, some]) => sum + Number(some), 0);
-        return counted === served.filter(isOver).length;
+        const counts = [
+          ...(await metrics()).matchAll(
+            /^leasehold_api_requests_total\{verb="(?!watch")\w+",code="(\w+)"\} (\d+)$/gm,
+          ),
+        ];
+        const total = (rows: typeof counts): number => sum(rows.map(([, , some]) => Number(some)));
+        const answered = total(counts.filter(([, code]) => code !== 'none'));
+        // A request without an answer may never have arrived.
+        const { length } = served.filter(isOver);
+        return answered <= length && length <= total(counts);
       });
 
       const status = readFileSync(`/proc/${String(operator.pid)}/status`, 'latin1');
