@@ -125,11 +125,12 @@ export class ShardsRun {
   #tend(mine: ReadonlySet<number>): void {
     // The others do not have these shards, so no next owner would ever come.
     const isOursToCount = this.#assigned?.members !== '';
+    const isMember = this.#options.hasClients ? this.#isMember : undefined;
     for (const [shard, tending] of this.#tended) {
       if (mine.has(shard)) tending.keep();
       else if (!isOursToCount)
         tending.end(this.#aborted('those who came first have another count'));
-      else tending.move(this.#aborted(`shard ${String(shard)} goes to another member`));
+      else tending.move(this.#aborted(`shard ${String(shard)} goes to another member`), isMember);
     }
     const isAlone = mine.size === this.#count;
     if (this.#options.hasClients && isAlone) this.#rest.abort();
@@ -170,6 +171,9 @@ export class ShardsRun {
     }
     cancel();
   }
+
+  readonly #isMember = (session: string): boolean =>
+    this.#group.known?.some((member) => member.session === session) ?? false;
 
   get #isAnybodyElse(): boolean {
     const others = this.#group.known?.filter(({ id }) => id !== this.#membership?.id) ?? [];

@@ -2,12 +2,13 @@ import { firstAbort, isAborted, linked } from '../base/abort.ts';
 import { pause } from '../base/clock.ts';
 import { isLeaseholdError, textOf, type LeaseholdError } from '../base/errors.ts';
 import type { Parts } from '../base/parts.ts';
+import { Wakeup } from '../base/wakeup.ts';
 import { resultOf } from '../base/work-result.ts';
 import type { Turns } from '../cluster/turns.ts';
 import type { Held } from '../lock/held.ts';
 import type { Lock } from '../lock/lock.ts';
 import { leaseName } from '../formats/lease-name.ts';
-import { QUEUE_PREFIX } from '../formats/record.ts';
+import { QUEUE_PREFIX, recordIn } from '../formats/record.ts';
 import type { LeaseApi } from '../lease/lease-api.ts';
 import { LeaseView } from '../lease/lease-view.ts';
 
@@ -85,9 +86,14 @@ export class Tending {
     this.#moving = undefined;
   }
 
-  /** The shard belongs to another member. The work continues until that member waits for it. */
-  move(reason: LeaseholdError): void {
-    if (!this.holds) {
+  /**
+   * The shard belongs to another member. The work continues until that member waits for it.
+   *
+   * @param isMember - if given, a wait for the lock goes on while its holder is no member. That one may be dead, and the
+   * next owner would need another ttl to find out.
+   */
+  move(reason: LeaseholdError, isMember?: (session: string) => boolean): void {
+    if (!this.holds && !isMember) {
       this.end(reason);
       return;
     }
@@ -95,7 +101,11 @@ export class Tending {
     const moving = new AbortController();
     this.#moving = moving;
     const { signal } = moving;
-    void untilAwaited(this.#context, this.#lock.name, signal).then(() => {
+    const until =
+      isMember && !this.holds
+        ? untilNoStrangerHolds(this.#context, this.#lock.name, isMember, signal)
+        : untilAwaited(this.#context, this.#lock.name, signal);
+    void until.then(() => {
       if (!signal.aborted) this.end(reason);
     });
   }
@@ -190,6 +200,28 @@ async function untilFree(
   });
   view.startWatch();
   await firstAbort(free.signal, ...signals);
+  view.stopWatch();
+}
+
+/** Resolves when a shard is free or a member owns it, or when `signal` aborts. */
+async function untilNoStrangerHolds(
+  { api, parts }: TendingContext,
+  lock: string,
+  isMember: (session: string) => boolean,
+  signal: AbortSignal,
+): Promise<void> {
+  const view = new LeaseView(api, leaseName(lock).lease, parts);
+  const wakeup = new Wakeup();
+  view.subscribe(wakeup.wake);
+  signal.addEventListener('abort', wakeup.wake);
+  view.startWatch();
+  const mayBeStranger = (): boolean => {
+    const state = view.state();
+    const holders = recordIn(state?.lease)?.holders ?? [];
+    return !state || holders.some(({ session }) => !isMember(session));
+  };
+  // The holder may become a member again, which does not change the lock.
+  while (!signal.aborted && mayBeStranger()) await wakeup.sleep(parts.clock, LOOK_MS);
   view.stopWatch();
 }
 

@@ -1,6 +1,7 @@
 import { expect, describe, it } from 'vitest';
 import { PARTITIONS, partitionOf } from '../../src/lock-server/server/messages.ts';
-import { deleteSessions, must } from './world/helpers.ts';
+import type { SentRequest } from '../sim/world/network.ts';
+import { deleteSessions, must, on } from './world/helpers.ts';
 import { SERVICE, ServerWorld, acquire } from './world/lock-servers.ts';
 
 /** One lock in each partition. */
@@ -73,6 +74,24 @@ describe('a lock server whose Pod is deleted by force', () => {
     first.process.crash();
     second.process.host.resume();
     await time.settled(Promise.all(LOCKS.map((lock) => acquire(a, lock))), 1_500);
+  });
+
+  it('is followed after one ttl if its token ends in mid-handover, although a new server begins meanwhile', async () => {
+    const { world, time, a } = new ServerWorld();
+    const first = world.serve('first');
+    await world.serveFor('second', 5_000);
+    await time.settled(Promise.all(LOCKS.map((lock) => world.passOn(acquire(a, lock)))));
+    // It leaves the group, and can write nothing after that.
+    const isRefused = (request: SentRequest): boolean =>
+      on('first')(request) && request.name !== `${SERVICE}.server.members`;
+    world.injectEach(isRefused, { kind: 'refuse', status: 401, reason: 'Unauthorized' });
+    first.handOver();
+    await time.advance(100);
+    deleteSessions(world, first.process);
+    await time.advance(1_900);
+    first.process.crash();
+    world.serve('third');
+    await time.settled(Promise.all(LOCKS.map((lock) => acquire(a, lock))), 4_000);
   });
 
   it('answers nobody when others may own its part of the locks', async () => {
