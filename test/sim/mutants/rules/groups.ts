@@ -22,7 +22,7 @@ export const groups: Rules = {
     rule: 'The present owner works until somebody waits',
     without: 'A shard is idle until its next owner takes it.',
     file: 'src/teams/tending.ts',
-    find: 'if (!this.holds) {',
+    find: 'if (!this.holds && !isMember) {',
     replace: 'if (!this.#moving) {',
     shownBy: { test: 'test/virtual/shards.test.ts' },
   },
