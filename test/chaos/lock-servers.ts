@@ -106,7 +106,8 @@ export class LockServer {
   /** Whether a fault has killed the server, and its supervisor starts the next one. */
   #isKilled = false;
   #gone = Promise.resolve();
-  #serves = (): void => undefined;
+  /** Of the next server that serves. A start and a crash may both wait for it. */
+  #serving = Promise.withResolvers<undefined>();
   #isClosed = false;
   /** The port of /readyz. */
   #probes = 0;
@@ -169,15 +170,15 @@ export class LockServer {
       const probes = /metrics at port (\d+)/.exec(line)?.[1];
       if (probes === undefined) return;
       this.#probes = Number(probes);
-      this.#serves();
+      this.#serving.resolve(undefined);
+      this.#serving = Promise.withResolvers();
     });
     await this.#untilServing();
   }
 
   /** Or until it has ended. */
   #untilServing(): Promise<void> {
-    const ready = new Promise<void>((resolve) => (this.#serves = resolve));
-    return Promise.race([ready, this.#gone]);
+    return Promise.race([this.#serving.promise, this.#gone]);
   }
 
   /** Whether it owns its share of the locks before patience ends. */
