@@ -73,7 +73,7 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
   #request: ReturnType<typeof linked> | undefined;
   #releasing: Promise<void> | undefined;
   #work = UNKNOWN_WORK;
-  #isWorkOver = false;
+  #workState: 'unknown' | 'running' | 'over' = 'unknown';
   #leaveWork: () => void = () => undefined;
   /** The async context of the work under it. */
   #context: AsyncResource | undefined;
@@ -135,7 +135,17 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
 
   /** Whether it was that of a `run` whose work has ended. What works under others may go on after their release. */
   get isWorkOver(): boolean {
-    return this.#isWorkOver;
+    return this.#workState === 'over';
+  }
+
+  /** Whether it is the hold of a `run` whose work has not ended. */
+  get isWorkRunning(): boolean {
+    return this.#workState === 'running';
+  }
+
+  /** Whether another program works under it, such as a client of the sidecar. This process cannot see that work end. */
+  get isDelegated(): boolean {
+    return this.promisedUntil > -Infinity;
   }
 
   /** Ends the hold after so many milliseconds, whatever its work does. */
@@ -180,8 +190,11 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
 
   /** This work runs under the hold: others must not have the lock before it has ended. */
   occupy(work: Promise<unknown>, leaveWork = leavingWork()): void {
-    const over = (): void => void (this.#isWorkOver = work !== UNKNOWN_WORK);
-    this.#work = work.then(over, over);
+    if (work !== UNKNOWN_WORK) {
+      const over = (): void => void (this.#workState = 'over');
+      this.#workState = 'running';
+      this.#work = work.then(over, over);
+    }
     // Listeners of the signal are part of the work, too: they may close the client.
     this.#context = new AsyncResource('leasehold');
     this.#leaveWork = leaveWork;

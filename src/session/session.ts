@@ -182,6 +182,11 @@ export class Session {
     return (this.#lost.signal.reason as Loss | undefined)?.reason === 'deleted';
   }
 
+  /** Whether it is lost because another process or a person revoked it. Others may take its locks at once. */
+  get isRevoked(): boolean {
+    return (this.#lost.signal.reason as Loss | undefined)?.reason === 'taken';
+  }
+
   get open(): boolean {
     return this.#void.size < MOST_VOID && this.valid;
   }

@@ -96,8 +96,7 @@ export class Link {
    * @returns whether the server has heard it
    */
   async end(): Promise<boolean> {
-    this.#isOver = true;
-    this.#cancelDial();
+    this.retire();
     const channel = this.#channel;
     if (!channel || !this.isReady) {
       channel?.destroy();
@@ -116,12 +115,10 @@ export class Link {
     });
   }
 
-  /** Ends the connection without a goodbye: the server counts this client for its ttl. */
-  cut(): void {
+  /** Keeps the current connection for the last releases, but neither reconnects nor attaches to partitions. */
+  retire(): void {
     this.#isOver = true;
     this.#cancelDial();
-    this.#channel?.destroy();
-    this.#closed('the session was lost');
   }
 
   #opened(): void {
@@ -184,7 +181,7 @@ export class Link {
         this.refusal = message[1];
         break;
       case 'owns':
-        this.#service.owns(this, message[1], message[2]);
+        if (!this.#isOver) this.#service.owns(this, message[1], message[2]);
         break;
       case 'gone':
         this.#service.gone(this, message[1]);

@@ -4,6 +4,7 @@ import { heldHere } from '../../lock/held-by.ts';
 import type { Held, Hold } from '../../lock/held.ts';
 import type { Caller, Leave } from '../../lock/until-held.ts';
 import { HELLO_PART, MOST_OF_CLIENT, type Claim, type FromPartition } from '../server/messages.ts';
+import { GracePeriods } from './grace-periods.ts';
 import type { Link } from './link.ts';
 import type { Service } from './service.ts';
 import { Want, type Settle, type Wish } from './want.ts';
@@ -26,6 +27,9 @@ export class Seat {
   readonly service: Service;
   /** The connection to the server that owns the partition, if one does. */
   link: Link | undefined;
+  /** The connection to the owner while the hello is postponed, see {@link attach}. */
+  #pendingLink: Link | undefined;
+  readonly #gracePeriods: GracePeriods;
   #wants = new Map<number, Want>();
   /** How many have ended since that map was made. */
   #ended = 0;
@@ -37,6 +41,8 @@ export class Seat {
   /** Those that the last hello has left out. */
   #leftOut: readonly Want[] = [];
   #validUntil = -Infinity;
+  /** The earliest time at which a server may expire the holds of this client. */
+  #expiresAt = -Infinity;
   #isWatched = false;
   #isClosing = false;
   #cancelWatch: () => void = () => undefined;
@@ -45,6 +51,7 @@ export class Seat {
   constructor(service: Service, number: number) {
     this.service = service;
     this.number = number;
+    this.#gracePeriods = new GracePeriods(this.clock);
   }
 
   get clock(): Clock {
@@ -125,9 +132,18 @@ export class Seat {
   /** A server owns the partition now. */
   attach(link: Link, epoch: number): void {
     // An owner from before may be heard of late.
-    if (this.link && epoch < this.#epoch) return;
-    this.link = link;
+    if ((this.link ?? this.#pendingLink) && epoch < this.#epoch) return;
+    if (this.clock.now() >= this.validUntil) this.#expire();
     this.#epoch = epoch;
+    // A hello would free the holds whose work is still stopping. It must not claim them either: a new owner could evict
+    // a valid holder in favor of an expired one. So the hello waits for the end of their grace periods.
+    if (this.#hasStopping) {
+      if (this.link) this.detach(this.link);
+      this.#pendingLink = link;
+      return;
+    }
+    this.link = link;
+    this.#pendingLink = undefined;
     this.#isHeard = false;
     this.#cancelPatience?.();
     this.#cancelPatience = undefined;
@@ -136,6 +152,7 @@ export class Seat {
 
   /** The connection has ended, or the server does not own the partition any more. */
   detach(link: Link): void {
+    if (this.#pendingLink === link) this.#pendingLink = undefined;
     if (this.link !== link) return;
     this.link = undefined;
     this.#detachedAt = this.clock.now();
@@ -150,6 +167,7 @@ export class Seat {
     // An expired hold stays lost, also if the answer comes before the timer.
     if (this.clock.now() >= this.validUntil) this.#expire();
     this.#validUntil = Math.max(this.#validUntil, sentAt + COUNTS * this.link.ttl);
+    this.#expiresAt = Math.max(this.#expiresAt, sentAt + this.link.ttl);
     if (this.clock.now() >= this.validUntil) return;
     for (const want of this.#wants.values()) if (want.state === 'granted') this.#give(want);
   }
@@ -209,8 +227,11 @@ export class Seat {
 
   async release(hold: Hold<Want>): Promise<void> {
     const want = hold.entry;
-    // Others may have it already.
-    if (!want.holds.delete(hold)) return;
+    if (!want.holds.delete(hold)) {
+      // The hold is lost. Only the end of a `run` proves that the work under it has stopped.
+      if (hold.isWorkOver) this.#gracePeriods.end(hold);
+      return;
+    }
     const confirmed = await this.#leave(want);
     if (confirmed !== undefined) hold.released(confirmed);
   }
@@ -227,16 +248,27 @@ export class Seat {
     return want.give(this, { ...want.caller, since: this.clock.now() }, 'downgraded');
   }
 
-  /** Whether a program relies on a hold that hears of a loss only later. */
-  get isPromised(): boolean {
-    const now = this.clock.now();
-    return [...this.#those('holds')].some(({ hold }) => hold && hold.promisedUntil > now);
-  }
-
-  /** All holds are lost, but callers go on waiting. */
-  lose(reason: string): void {
+  /**
+   * Loses all holds with the session, and detaches from its connection. Callers keep waiting, and the hello of the next
+   * session requests their locks again.
+   *
+   * @param isRevoked - others may already treat the session as dead, so a grace period would protect nothing
+   * @returns resolves when the grace periods of the holds have ended
+   */
+  endSession(reason: string, isRevoked: boolean): Promise<void> {
     this.#validUntil = -Infinity;
+    this.#pendingLink = undefined;
     for (const want of this.#those('holds')) this.#lose(want, reason);
+    if (isRevoked) this.#gracePeriods.endWhere((hold) => !hold.isDelegated);
+    const { link } = this;
+    // The goodbye may be delayed, and until then the server could grant these locks to the old session.
+    for (const want of this.#those('waits', 'granted')) this.#free(want, link);
+    for (const want of this.#those('stops')) {
+      want.formerLink = link;
+      this.#over(want, false);
+    }
+    if (link) this.detach(link);
+    return this.#gracePeriods.ended();
   }
 
   refuseWaits(error: unknown): void {
@@ -255,6 +287,9 @@ export class Seat {
     await this.#closeHolds(reason);
     // What work has downgraded meanwhile.
     await this.#closeHolds(reason);
+    // Closing releases a hold outside of `run` at once, whether it is lost or not.
+    this.#gracePeriods.endWhere((hold) => !hold.isWorkRunning && !hold.isDelegated);
+    await this.#gracePeriods.ended();
   }
 
   async #closeHolds(reason: LeaseholdError): Promise<void> {
@@ -269,10 +304,15 @@ export class Seat {
   stop(): void {
     // The end of a connection may be heard of later, and must not begin another wait.
     this.link = undefined;
+    this.#pendingLink = undefined;
     this.#cancelWatch();
     this.#cancelPatience?.();
     // No server will confirm these releases any more.
     for (const want of this.#those('leaves')) this.#over(want, false);
+  }
+
+  get #hasStopping(): boolean {
+    return this.#those('stops').next().done !== true;
   }
 
   /** Looks at each only when it is its turn: what is done about one may change the state of others. */
@@ -303,9 +343,12 @@ export class Seat {
     this.link?.send(['share', this.number, want.number]);
   }
 
+  #free(want: Want, link: Link | undefined): void {
+    link?.send(['free', this.number, want.number]);
+  }
+
   /** Tells the owner everything, in parts if it is long. */
   #hello(link: Link): void {
-    if (this.clock.now() >= this.validUntil) this.#expire();
     this.#helloAt = this.clock.now();
     const holds = [...this.#those('holds')].map(({ claim }) => claim);
     const waiting = [...this.#those('waits', 'granted')];
@@ -383,7 +426,7 @@ export class Seat {
       this.#over(want, true);
       return undefined;
     }
-    this.link?.send(['free', this.number, want.number]);
+    this.#free(want, this.link);
     if (!this.link) this.#beginPatience();
     return new Promise((resolve) => {
       // A process that ends waits no longer for a server that may be gone.
@@ -410,7 +453,11 @@ export class Seat {
 
   #lost(number: number, why: string): void {
     const want = this.#wants.get(number);
-    if (want?.state === 'holds') this.#lose(want, why);
+    if (want?.state === 'holds') {
+      // The server has already removed the hold, so it gets no grace period.
+      void this.#leave(want);
+      want.lost(why);
+    }
     if (want?.state !== 'waits' && want?.state !== 'granted') return;
     // Its caller has not heard of the grant, and waits again behind the others.
     want.state = 'waits';
@@ -419,11 +466,21 @@ export class Seat {
     this.#request(want);
   }
 
+  /** Aborts the work under a hold that a server may still count, and frees the hold when the work had time to stop. */
   #lose(want: Want, reason: string): void {
-    // Others may get the lock now or soon; the server must not count this one for longer.
-    void this.#leave(want);
-    want.shared(false);
+    const { hold } = want;
+    want.state = 'stops';
+    if (hold) this.#gracePeriods.start(hold, this.#expiresAt, () => this.#stopped(want));
+    else this.#stopped(want);
     want.lost(reason);
+  }
+
+  /** The grace period of a lost hold has ended. */
+  #stopped(want: Want): void {
+    if (want.state === 'stops') void this.#leave(want);
+    else this.#free(want, want.formerLink);
+    const link = this.#pendingLink;
+    if (link && !this.#hasStopping) this.service.owns(link, this.number, this.#epoch);
   }
 
   #expire(): void {

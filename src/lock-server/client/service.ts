@@ -102,6 +102,8 @@ export class Service {
   #isClosed = false;
   /** Everybody has what can be had: the connections end. */
   readonly #closing = new AbortController();
+  /** The goodbyes of ended sessions. They run beside the next session. */
+  readonly #goodbyes = new Set<Promise<void>>();
   #session: Session | undefined;
   #servers: Group | undefined;
   #running: Promise<void> | undefined;
@@ -285,6 +287,7 @@ export class Service {
     }
     this.#closing.abort();
     await this.#running;
+    await Promise.all(this.#goodbyes);
     for (const seat of this.#seats) seat.stop();
     this.silence.stop();
   }
@@ -320,7 +323,8 @@ export class Service {
       meet();
       await firstAbort(session.signal, closing);
       unfollow();
-      await this.#leave(session, attempt);
+      const goodbye = this.#leave(session, attempt).finally(() => this.#goodbyes.delete(goodbye));
+      this.#goodbyes.add(goodbye);
     }
   }
 
@@ -349,18 +353,18 @@ export class Service {
 
   /** The session is lost, or the client closes: the servers need not wait for the ttl. */
   async #leave(session: Session, attempt: Attempt): Promise<void> {
-    // After the goodbye nobody may rely on anything.
     const why = session.signal.aborted ? session.loss : 'the client was closed';
     const links = [...this.#links.values()];
     this.#links.clear();
-    const isPromised = this.#seats.some((seat) => seat.isPromised);
-    if (isPromised) for (const link of links) link.cut();
-    for (const seat of this.#seats) seat.lose(why);
-    const isClean = !isPromised && this.#seats.every(({ isEmpty }) => isEmpty);
+    for (const link of links) link.retire();
+    const isClean = this.#seats.every(({ isEmpty }) => isEmpty);
+    const gracePeriods = this.#seats.map((seat) => seat.endSession(why, session.isRevoked));
+    this.#session = undefined;
+    // The goodbye frees all locks of the session.
+    await Promise.all(gracePeriods);
     const heard = await Promise.all(links.map((link) => link.end()));
     // Who has never asked for a lock cannot be counted for one.
     if (this.#wants === 0 || (isClean && !heard.includes(false))) attempt.gone();
     else attempt.disown('a lock server may still count what it held');
-    this.#session = undefined;
   }
 }

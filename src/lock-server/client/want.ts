@@ -1,9 +1,10 @@
 import type { Mode } from '../../formats/mode.ts';
 import type { Held, Hold } from '../../lock/held.ts';
-import { ProcessHold } from '../../lock/process-hold.ts';
+import { ProcessHold, type Loss } from '../../lock/process-hold.ts';
 import type { Caller } from '../../lock/until-held.ts';
 import type { Claim } from '../server/messages.ts';
 import { fenceOf } from '../server/questions.ts';
+import type { Link } from './link.ts';
 import type { Seat } from './seat.ts';
 
 export interface Wish {
@@ -20,7 +21,8 @@ export type Settle = (held: Held | undefined) => void;
  * What one caller of this process wants of a lock server, or has.
  *
  *     waits --granted--> granted --the server's answers are fresh enough--> holds
- *     waits, granted --given up--> leaves          holds --released, lost--> leaves
+ *     waits, granted --given up--> leaves          holds --released, or taken by the server--> leaves
+ *     holds --expired, or the session is lost--> stops --its grace period ends--> leaves
  *     leaves --the server has confirmed it, or was told by a hello without it--> over
  */
 export class Want extends ProcessHold {
@@ -29,7 +31,7 @@ export class Want extends ProcessHold {
   readonly of: number;
   readonly caller: Caller;
   readonly isTry: boolean;
-  state: 'waits' | 'granted' | 'holds' | 'leaves' | 'over' = 'waits';
+  state: 'waits' | 'granted' | 'holds' | 'stops' | 'leaves' | 'over' = 'waits';
   /** Whether a server may have heard of it. */
   isSent = false;
   /** Whether it was taken when the server first looked. */
@@ -37,6 +39,8 @@ export class Want extends ProcessHold {
   /** The ticket of a waiter, or the token of a holder; zeros if it has none yet. */
   epoch = 0;
   counter = 0;
+  /** The connection of a lost session, on which the client frees this hold after its grace period. */
+  formerLink: Link | undefined;
   /** Resolves when a downgrade is over. */
   sharing: Promise<unknown> | undefined;
   /** Called when the server has answered a request to share it. */
@@ -95,6 +99,11 @@ export class Want extends ProcessHold {
 
   tell(): void {
     // The server keeps the metadata that it was told at first.
+  }
+
+  override lost(reason: string, loss?: Loss): void {
+    this.shared(false);
+    super.lost(reason, loss);
   }
 
   /** A request to share it was answered, or is over. */
