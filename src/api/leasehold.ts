@@ -343,7 +343,7 @@ export class Leasehold implements AsyncDisposable {
     await Promise.all(ends.map((end) => end()));
     stopWaiting();
     deaths.close();
-    await Promise.all([sessions.close(), this.#clientSessions.close()]);
+    await Promise.all([sessions.close(works.finished()), this.#clientSessions.close()]);
     this.#requests.close();
     this.#onClosed();
   }

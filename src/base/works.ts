@@ -29,6 +29,9 @@ const closing = new Set<Close>();
  */
 export class Works {
   readonly #running = new Set<Work>();
+  /** Counts work that has lost its locks, too. */
+  #unfinished = 0;
+  readonly #onFinished: (() => void)[] = [];
 
   get names(): readonly string[] {
     return [...new Set([...this.#running].map(({ what }) => what))];
@@ -40,11 +43,20 @@ export class Works {
     // Work that is over may have begun this one, which may begin the next: that chain would never be freed.
     const outer = (around.getStore() ?? []).filter(({ isOver }) => !isOver);
     this.#running.add(work);
+    this.#unfinished += 1;
     try {
       return await around.run([...outer, work], task);
     } finally {
       this.leave(work);
+      this.#unfinished -= 1;
+      if (this.#unfinished === 0) for (const resolve of this.#onFinished.splice(0)) resolve();
     }
+  }
+
+  /** Resolves when all work has ended, including work that has lost its locks and may never end. */
+  finished(): Promise<void> {
+    if (this.#unfinished === 0) return Promise.resolve();
+    return new Promise((resolve) => this.#onFinished.push(resolve));
   }
 
   /** Nobody has to wait for this work any more. */

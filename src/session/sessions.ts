@@ -57,6 +57,8 @@ export class Sessions {
   readonly #closing = new AbortController();
   /** Ends the creation of a session some time after `#closing`: it would be left behind if it were stored unseen. */
   readonly #hurry = new AbortController();
+  /** Aborts after `#closing`, once no work runs under the locks of an expired session. */
+  readonly #drained = new AbortController();
   #keepers = 0;
   #isWatched: boolean;
   #staying: Promise<void> | undefined;
@@ -133,9 +135,15 @@ export class Sessions {
     );
   }
 
-  /** Ends all sessions. Deletes them, or blanks those with attempts that may still be in a record. */
-  async close(): Promise<void> {
+  /**
+   * Ends all sessions. Deletes them, or blanks those with attempts that may still be in a record.
+   *
+   * @param workFinished - resolves when no work runs any more. Until then an expired session is left for the rest of its
+   * TTL, because ending it would grant its locks to others.
+   */
+  async close(workFinished: Promise<void> = Promise.resolve()): Promise<void> {
     this.#closing.abort();
+    void workFinished.then(() => this.#drained.abort());
     const cancel = this.#parts.clock.schedule(LIMITS.deadline, () => this.#hurry.abort());
     await this.#starting?.catch(() => undefined);
     cancel();
@@ -259,7 +267,8 @@ export class Sessions {
     await unlessAborted(unlessAborted(session.untilIdle(), session.signal), this.#closing.signal);
     if (!session.valid) {
       const until = session.validUntil + sessionTimes(session.ttl).margin;
-      await pause(clock, Math.max(0, until - clock.now()), this.#closing.signal);
+      const { signal } = session.isDeleted || session.isRevoked ? this.#closing : this.#drained;
+      await pause(clock, Math.max(0, until - clock.now()), signal);
     }
   }
 
