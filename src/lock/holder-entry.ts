@@ -1,4 +1,5 @@
 import { inBackground } from '../base/clock.ts';
+import { isMissing } from '../cluster/outcome.ts';
 import type { Mode } from '../formats/mode.ts';
 import { HOLDER_PREFIX, QUEUE_PREFIX, RELEASE_PREFIX } from '../formats/record.ts';
 import { soon } from '../base/soon.ts';
@@ -14,8 +15,10 @@ const WATCH_AFTER_MS = 1_000;
 const SEEN_AFTER_MS = 100;
 /** After so many handovers in a row the process looks whether other processes wait. */
 const TURNS_IN_A_ROW = 16n;
+const VERIFY_RETRY_MS = 1_000;
 const MOST_TURNS = 65_535n;
 const FENCE_SCALE = 65_536n;
+const REMOVED = 'the record no longer names it as a holder: somebody deleted or edited the Lease';
 
 /**
  * An entry of this process in the record that holds the lock. One caller or several hold by it, see `Cohort`. It ends
@@ -35,6 +38,10 @@ export class HolderEntry extends ProcessHold {
   #ownsWatch = false;
   #mode: Mode;
   #turns = 0n;
+  /** The last version of the record that is known to contain this entry. */
+  #seenInVersion: bigint;
+  /** Set while a read verifies that the entry is gone; cancels the retry of that read. */
+  #cancelVerify: (() => void) | undefined;
   /** Callers that have lost it, and may still work. */
   #losers: Set<Hold> | undefined;
   /** Up to this turn the lock is handed over without a look at who waits. */
@@ -54,6 +61,7 @@ export class HolderEntry extends ProcessHold {
     this.#isWatchNeeded = isWatchNeeded;
     this.#since = this.clock.now();
     this.#mode = target.spec.mode;
+    this.#seenInVersion = grant.version;
     this.#data = grant.attempt.data;
     this.#unsubscribe = target.view.subscribe(this.#look);
     const lost = grant.attempt.session.signal;
@@ -195,14 +203,37 @@ export class HolderEntry extends ProcessHold {
     const { view } = this.#target;
     if (this.#isOver() || !view.known) return;
     if (view.mentions(`"${HOLDER_PREFIX}${this.id}":`)) {
+      this.#seenInVersion = view.version;
       this.#heed();
       this.#seen();
       return;
     }
     // An event that cannot be read does not prove a loss.
     if (!view.state()) return;
-    this.#lose('the record no longer names it as a holder: somebody deleted or edited the Lease');
+    if (view.version >= this.#seenInVersion) this.#lose(REMOVED);
+    else if (!this.#cancelVerify) void inBackground(this.clock, () => this.#verify());
   };
+
+  /**
+   * The record went back to an older version: either etcd was restored, or the watch is stale. A linearizable read decides,
+   * because giving up an entry that still exists would grant the lock to others while the work is stopping.
+   */
+  async #verify(): Promise<void> {
+    const { view } = this.#target;
+    this.#cancelVerify = () => undefined;
+    view.forget();
+    const read = await view.read();
+    if (this.#isOver()) return;
+    if (read.kind !== 'done' && !isMissing(read)) {
+      this.#cancelVerify = this.clock.schedule(VERIFY_RETRY_MS, () => void this.#verify());
+      return;
+    }
+    this.#cancelVerify = undefined;
+    const annotations = read.kind === 'done' ? read.body.metadata.annotations : undefined;
+    if (annotations?.[HOLDER_PREFIX + this.id] === undefined) this.#lose(REMOVED);
+    // The watch may have reported another old version during the read.
+    else this.#look();
+  }
 
   #heed(): void {
     const { view } = this.#target;
@@ -248,6 +279,7 @@ export class HolderEntry extends ProcessHold {
   #end(): void {
     this.#cancelWatch();
     this.#cancelSeen?.();
+    this.#cancelVerify?.();
     this.#telling?.abort();
     this.#unsubscribe();
     const { attempt } = this.#grant;
