@@ -2,6 +2,8 @@
 export type Invariant =
   /** Nobody relies on a lock, or leads, after somebody else was granted it. */
   | 'overlap'
+  /** Work that stops within the safety margin after a loss never overlaps the next holder. */
+  | 'margin'
   /** Each grant of one name has a greater fencing token than all before it. */
   | 'fence'
   /** A resource that checks fences accepts no writer after one that was granted later, and no other is refused. */

@@ -1,4 +1,5 @@
 import type { Held } from '../../../src/lock/held.ts';
+import { runInside } from '../../../src/lock/run-inside.ts';
 import type { Want } from '../../../src/lock-server/client/want.ts';
 import type { Claim } from '../invariants/claims.ts';
 import type { Dice } from '../world/dice.ts';
@@ -8,6 +9,8 @@ import { read, sleep, work, type Actor } from './work.ts';
 export const SERVICE = 'orders';
 /** The number of permits of the semaphore. */
 const PERMITS = 3;
+/** The shortest TTL that a simulated server gives its clients. */
+const MIN_TTL_MS = 6_000;
 
 interface ClientHabits extends Habits {
   readonly semaphores: readonly string[];
@@ -65,16 +68,35 @@ async function workOnce(actor: Actor, habits: ClientHabits): Promise<void> {
   }
   if (!held) return;
   tracked(actor, label, held, mode, weight);
-  await (mode === 'exclusive' ? work : read)(actor, held, dice.random() * hold);
+  const task = (): Promise<void> =>
+    (mode === 'exclusive' ? work : read)(actor, held, dice.random() * hold);
+  if (dice.chance(0.4)) return runAndRelease(actor, held, task);
+  await task();
   if (mode === 'exclusive' && reads > 0 && held.valid && dice.chance(0.3)) {
-    const claim = process.claimOf(held);
-    if (claim) world.invariants.ended(claim);
+    process.stopsWorking(held);
     const reading = await process.server(SERVICE).readWriteLock(name).downgrade(held);
     tracked(actor, label, reading, 'shared', 1, held.fence);
     await read(actor, reading, dice.mostlyShort(hold));
     await reading.release();
   }
   await held.release();
+}
+
+/** Works as under `run`, where the client knows when the work has ended. After a loss the work needs a while to stop. */
+async function runAndRelease(
+  { process, dice }: Actor,
+  held: Held,
+  task: () => Promise<void>,
+): Promise<void> {
+  try {
+    await runInside(new Map([[held, held]]), async () => {
+      await task();
+      if (!held.valid) await sleep(process, dice.mostlyShort(MIN_TTL_MS));
+      process.stopsWorking(held);
+    });
+  } finally {
+    await held.release();
+  }
 }
 
 function take(
@@ -132,5 +154,5 @@ function tracked(
       return registry.isStolen(attempt) || registry.isTaken(attempt, granted);
     },
   };
-  process.holds(held, claim);
+  process.holds(held, claim, MIN_TTL_MS);
 }

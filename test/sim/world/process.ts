@@ -4,6 +4,7 @@ import type { OwnerReference } from '../../../src/formats/lease.ts';
 import type { LeaseholdEvent, Observer } from '../../../src/base/events.ts';
 import type { Parts } from '../../../src/base/parts.ts';
 import { leaseName } from '../../../src/formats/lease-name.ts';
+import { MARGIN } from '../../../src/formats/validity.ts';
 import { Principal } from '../../../src/cluster/principal.ts';
 import { Works } from '../../../src/base/works.ts';
 import { SharedState } from '../../../src/api/shared-state.ts';
@@ -18,7 +19,7 @@ import type { Leadership } from '../../../src/election/term.ts';
 import type { StatusReader } from '../../../src/formats/status.ts';
 import { statusReader } from '../../../src/inspect/status-reader.ts';
 import { leaseApi, type LeaseApi } from '../../../src/lease/lease-api.ts';
-import type { Held } from '../../../src/lock/held.ts';
+import type { Held, Hold } from '../../../src/lock/held.ts';
 import { LockServer } from '../../../src/lock-server/client/lock-server.ts';
 import { seldomRenewed, Service } from '../../../src/lock-server/client/service.ts';
 import type { Host as ServingHost } from '../../../src/lock-server/server/partition-host.ts';
@@ -63,6 +64,7 @@ export interface ProcessOptions {
 }
 
 const DEADLINE_MS = 10_000;
+const ROUNDING_MS = 0.001;
 
 /** One simulated process: its own clock, network, sessions, locks and elections. */
 export class VirtualProcess {
@@ -175,8 +177,7 @@ export class VirtualProcess {
 
   /** `downgrade`, watched by the invariants: from here on the hold that is passed writes no more. */
   async downgrade(lock: string, held: Held): Promise<Held> {
-    const claim = this.#claims.get(held);
-    if (claim) this.#world.invariants.ended(claim);
+    this.stopsWorking(held);
     const ask = { mode: 'shared' } as const;
     const both = new ReadWriteLock(lock, this.lock(lock, ask), this.lock(lock));
     return this.#tracked(lock, await both.downgrade(held), ask);
@@ -267,7 +268,7 @@ export class VirtualProcess {
     const all = [...services, shards, locks, groups, schedules, shared, ...this.#elections];
     await Promise.all(all.map((one) => one.close()));
     this.deaths.close();
-    await Promise.all([this.sessions.close(), this.#clientSessions.close()]);
+    await Promise.all([this.sessions.close(this.works.finished()), this.#clientSessions.close()]);
   }
 
   crash(): void {
@@ -334,14 +335,46 @@ export class VirtualProcess {
     return held;
   }
 
-  /** It was granted this lock: the invariants watch it until its release. */
-  holds(held: Held, claim: Claim): void {
+  /**
+   * It was granted this lock: the invariants watch it until its release. If it is lost, they assume that the work
+   * needs the whole margin to stop, unless {@link stopsWorking} is called.
+   *
+   * @param ttl - milliseconds; a lower bound of the TTL for which others count the hold
+   */
+  holds(held: Held, claim: Claim, ttl = this.#ttl): void {
+    const hold = held as Hold;
     const release = held.release.bind(held);
     held.release = () => {
-      this.#world.invariants.ended(claim);
+      if (hold.loss) this.#world.invariants.ended(claim);
+      else this.stopsWorking(held);
       return release();
     };
     this.claim(held, claim);
+    this.#world.check(() => this.#world.margins.started(claim, this.#protection(hold, ttl)));
+  }
+
+  /** No work runs under this hold any more. */
+  stopsWorking(held: Held): void {
+    const claim = this.#claims.get(held);
+    if (!claim) return;
+    this.#world.invariants.ended(claim);
+    this.#world.margins.stopped(claim);
+  }
+
+  /** Returns a check of whether the hold is valid or within its margin, which ends a TTL after the last renewal was sent. */
+  #protection(hold: Hold, ttl: number): () => boolean {
+    const { time, processes } = this.#world;
+    let { validUntil } = hold.entry;
+    const update = (): void => void (validUntil = Math.max(validUntil, hold.entry.validUntil));
+    hold.signal.addEventListener('abort', update);
+    return () => {
+      // Closing the client and `atMost` both give the lock up although its work may go on.
+      if (!this.alive || this.#closing || hold.loss?.code === 'EXPIRED') return false;
+      if (!hold.loss) update();
+      const sentAt = (validUntil - ttl * (1 - MARGIN)) / this.host.rate;
+      const fastestClock = Math.max(...processes.map(({ host }) => host.rate));
+      return time.now < sentAt + ttl / fastestClock - ROUNDING_MS;
+    };
   }
 
   /** It was granted this: from now on the invariants watch it. */

@@ -5,6 +5,7 @@ import { Claims } from '../invariants/claims.ts';
 import { FencedResource } from '../invariants/fenced-resource.ts';
 import { FutileRequests } from '../invariants/futile-requests.ts';
 import { Progress } from '../invariants/progress.ts';
+import { Margins } from '../invariants/margins.ts';
 import { judgeWrite, type Write } from '../invariants/records.ts';
 import { Violation } from '../invariants/violation.ts';
 import { Connections } from './connections.ts';
@@ -51,6 +52,7 @@ export class World {
   readonly processes: VirtualProcess[] = [];
   readonly registry = new Registry(this.time);
   readonly invariants = new Claims();
+  readonly margins = new Margins(this.invariants);
   readonly progress = new Progress((name) => this.invariants.isRelied(name));
   readonly #futile = new FutileRequests();
   readonly #resources = new Map<string, FencedResource>();

@@ -438,6 +438,31 @@ export const lockServers: Rules = {
     replace: '',
     shownBy: { test: 'test/virtual/server-faults.test.ts' },
   },
+  'served-lost-hold-freed-at-once': {
+    rule: 'The client frees it only after a **grace period**',
+    without: 'Another process gets the lock while the work under the lost hold is still stopping.',
+    file: 'src/lock-server/client/seat.ts',
+    find: 'if (hold) this.#gracePeriods.start(',
+    replace: 'if (!hold) this.#gracePeriods.start(',
+    shownBy: { scenario: 'servers', seeds: [1, 20], breaks: ['margin'] },
+  },
+  'served-hello-during-grace-period': {
+    rule: 'it postpones its hello for that partition',
+    without: 'The client reconnects, and its hello frees a lock whose work is still stopping.',
+    file: 'src/lock-server/client/seat.ts',
+    find: 'if (this.#hasStopping) {',
+    replace: 'if (false) {',
+    shownBy: { test: 'test/virtual/grace-period.test.ts' },
+  },
+  'served-goodbye-during-grace-period': {
+    rule: 'After the loss of its session it postpones its goodbye',
+    without:
+      'The Pod is deleted by force, and others get its locks while its work is still stopping.',
+    file: 'src/lock-server/client/service.ts',
+    find: 'await Promise.all(gracePeriods);',
+    replace: '',
+    shownBy: { test: 'test/virtual/grace-period.test.ts' },
+  },
   'served-goodbye-too-early': {
     rule: 'a goodbye, which the client sends when it has dropped everything',
     without: 'A client closes, and others get its locks while its work continues.',

@@ -58,8 +58,8 @@ export const repair: Rules = {
     without:
       'Somebody deletes the lock or releases it by force, and the holder goes on until it releases.',
     file: 'src/lock/holder-entry.ts',
-    find: "this.#lose('the record no longer names it as a holder: somebody deleted or edited the Lease');",
-    replace: '',
+    find: 'if (view.version >= this.#seenInVersion) this.#lose(REMOVED);',
+    replace: 'if (true) return;',
     shownBy: { test: 'test/virtual/release-by-force.test.ts' },
   },
   'force-does-not-tell': {

@@ -171,6 +171,24 @@ export const sessions: Rules = {
     replace: '!this.#isOver',
     shownBy: { test: 'test/virtual/deleted-session.test.ts' },
   },
+  'expired-session-ended-at-close': {
+    rule: 'The owner ends an expired session only after the full TTL, or when it closes and all its work has ended',
+    without:
+      'A process shuts down when it loses a lock, and others get the lock while its work is still stopping.',
+    file: 'src/session/sessions.ts',
+    find: 'this.#closing : this.#drained',
+    replace: 'this.#closing : this.#closing',
+    shownBy: { test: 'test/virtual/grace-period.test.ts' },
+  },
+  'holder-believes-a-stale-watch': {
+    rule: 'also a state without its own entry that is older than its grant',
+    without:
+      'A holder disowns an entry that still exists, and others get the lock while its work is still stopping.',
+    file: 'src/lock/holder-entry.ts',
+    find: 'view.version >= this.#seenInVersion',
+    replace: 'true',
+    shownBy: { test: 'test/virtual/grace-period.test.ts' },
+  },
   'lost-session-renewed': {
     rule: 'A session is lost when its validity has ended / The owner never renews a lost session',
     without:
