@@ -4,10 +4,13 @@ import type { Held } from 'leasehold';
 
 const TAKES_MS = Number(process.env.TAKES_MS ?? 700);
 
-/** Stores a value unless a later holder of the lock has stored one. A token has at most 20 digits. */
+/**
+ * Stores a value unless a later holder of the lock has stored one. Tokens are compared by length and
+ * then as text, because Lua's numbers are doubles.
+ */
 const STORE = `
-  local fence = string.rep('0', 20 - #ARGV[1]) .. ARGV[1]
-  if fence < (redis.call('hget', KEYS[1], 'fence') or '') then return 0 end
+  local fence, last = ARGV[1], redis.call('hget', KEYS[1], 'fence') or ''
+  if #last > #fence or (#last == #fence and last > fence) then return 0 end
   redis.call('hset', KEYS[1], 'fence', fence, 'value', ARGV[2])
   return 1`;
 

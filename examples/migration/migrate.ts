@@ -16,7 +16,7 @@ export async function isMigrated(database: Pool): Promise<boolean> {
  */
 export async function migrate(database: Pool, fence: bigint, signal: AbortSignal): Promise<void> {
   await database.query(
-    `create table if not exists migration (only_row bool primary key, version int, fence bigint)`,
+    `create table if not exists migration (only_row bool primary key, version int, fence numeric(30))`,
   );
   await database.query(`insert into migration values (true, 0, 0) on conflict do nothing`);
   const client = await database.connect();

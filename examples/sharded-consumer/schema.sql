@@ -1,7 +1,7 @@
 drop schema if exists orders cascade;
 create schema orders;
 -- One row for each shard, with the fence of its latest owner who was here.
-create table orders.shard (shard int primary key, fence bigint not null);
+create table orders.shard (shard int primary key, fence numeric(30) not null);
 create table orders.customer (name text primary key, parcels int not null default 0);
 create table orders.purchase (
   id int generated always as identity primary key,

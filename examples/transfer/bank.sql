@@ -2,7 +2,7 @@
 drop table if exists account, transfer, receipt;
 -- `fence` is that of the latest holder of the account's lock who was here.
 create table account (
-  name text primary key, balance int not null check (balance >= 0), fence bigint not null default 0
+  name text primary key, balance int not null check (balance >= 0), fence numeric(30) not null default 0
 );
 -- The journal: what accounts of this bank are to pay to whom, and how far it is:
 -- asked -> debited -> done, or refused.

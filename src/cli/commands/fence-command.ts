@@ -1,6 +1,6 @@
 import { Argument, type Command } from 'commander';
 import { invalid } from '../../base/errors.ts';
-import type { FencedTable } from '../output/fence-scripts.ts';
+import type { FencedTable } from '../output/fence/sql.ts';
 import { print } from '../output/stdout.ts';
 
 interface FenceFlags {
@@ -13,31 +13,44 @@ const DATABASES = ['postgres', 'mysql', 'redis'] as const;
 const MANUAL = `
 A process can freeze while it holds a lock, and write when another one has it.
 This prints a script that lets your database refuse such late writes. Run it or
-save it as a migration. It can run again, and says how to remove it.
+save it as a migration. It says how to remove it. It can run again, and upgrades
+an earlier version of itself without losing tokens.
 
 Begin each transaction with the fencing token of its lock, held.fence, before
 you read anything:
   PostgreSQL  SELECT leasehold.fence('prices', 81240)
   MySQL       CALL leasehold_fence('prices', 81240)
 
-It fails if a later holder has done that:
+A token can exceed 64 bits: pass it as a string or a decimal, never as a float.
+The call fails if a later holder has done that:
   stale fencing token 81240: 81252 has been used since (lock prices)
 
 Transactions of the same lock wait for each other. So limit how long a frozen
 process can keep one open: idle_in_transaction_session_timeout in PostgreSQL.
 
 --table  also refuses writes to the table by transactions that forget the token.
+         PostgreSQL also checks its partitions. Run the script again after you
+         add one: until then, TRUNCATE of that partition needs no token.
          MySQL cannot check TRUNCATE and cascades of foreign keys, and a
          connection that has shown the latest token may write on without it.
 --lock   names the lock of the table. Tables can share one. If each row has its
          own, write the column in braces: 'account-{id}'. A new row needs no
-         token until its lock has had one.
+         token until its lock has had one. In MySQL, write a binary key in the
+         name as lowercase hex digits, as in lower(hex(id)).
+
+In MySQL, each run replaces the procedures, and calls fail during that moment.
+Grants on leasehold_fence itself are kept only if you may read mysql.procs_priv.
+Neither applies to MariaDB.
 
 Redis gets a function that checks the token and runs one command. Its first key
-stores the token and must not expire:
-  FCALL leasehold_fence 2 fence:prices prices 81240 SET prices 17
+stores the token and must not expire. The braces put both keys into one slot:
+  FCALL leasehold_fence 2 fence:{prices} prices 81240 SET prices 17
 
-In a new cluster, tokens begin low again: delete the stored ones.
+In Redis Cluster, load the function on every primary:
+  redis-cli --cluster-only-masters --cluster call HOST:PORT \\
+    FUNCTION LOAD REPLACE "$(leasehold fence redis)"
+
+In a new Kubernetes cluster, tokens begin low again: delete the stored ones.
 
 Examples
   leasehold fence postgres --table prices | psql shop
@@ -63,17 +76,19 @@ export function addFenceCommand(program: Command): void {
 }
 
 async function run(database: (typeof DATABASES)[number], flags: FenceFlags): Promise<void> {
-  const { mysqlFence, postgresFence, REDIS_FENCE } = await import('../output/fence-scripts.ts');
   const fenced = fencedTable(flags);
   if (database === 'redis') {
     if (fenced) throw invalid('Redis has no tables: omit --table');
+    const { REDIS_FENCE } = await import('../output/fence/redis.ts');
     await print(REDIS_FENCE);
   } else if (database === 'mysql') {
     if (fenced && fenced.path.length > 1) {
       throw invalid('--table is a name without its database: name that to the mysql client');
     }
+    const { mysqlFence } = await import('../output/fence/mysql.ts');
     await print(mysqlFence(fenced));
   } else {
+    const { postgresFence } = await import('../output/fence/postgres.ts');
     await print(postgresFence(fenced));
   }
 }
