@@ -80,6 +80,7 @@ describe.skipIf(!isInstalled('redis-server'))('leasehold fence redis', () => {
     const help = await script('--help');
     const [load = ''] = /redis-cli --cluster.*\\\n.*/.exec(help) ?? [];
     const [call = ''] = /FCALL .*/.exec(help) ?? [];
+    expect([load, call]).not.toContain('');
     const shell = `leasehold() { cat; }; ${load.replace('HOST:PORT', `127.0.0.1:${String(ports[0])}`)}`;
     pipe('sh', ['-c', shell], await script('redis'));
 

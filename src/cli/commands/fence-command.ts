@@ -38,6 +38,9 @@ process can keep one open: idle_in_transaction_session_timeout in PostgreSQL.
          token until its lock has had one. In MySQL, write a binary key in the
          name as lowercase hex digits, as in lower(hex(id)).
 
+In PostgreSQL, do not run an earlier version after this one. If you did, calls
+fail with "function is not unique" until you run this one again.
+
 In MySQL, each run replaces the procedures, and calls fail during that moment.
 Grants on leasehold_fence itself are kept only if you may read mysql.procs_priv.
 Neither applies to MariaDB.
