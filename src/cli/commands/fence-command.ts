@@ -21,9 +21,11 @@ you read anything:
   PostgreSQL  SELECT leasehold.fence('prices', 81240)
   MySQL       CALL leasehold_fence('prices', 81240)
 
-A token can exceed 64 bits: pass it as a string or a decimal, never as a float.
-The call fails if a later holder has done that:
+It fails if a later holder has done that:
   stale fencing token 81240: 81252 has been used since (lock prices)
+
+A token can exceed 64 bits. Pass it as a decimal or a string ($1::numeric in
+PostgreSQL), never as a float.
 
 Transactions of the same lock wait for each other. So limit how long a frozen
 process can keep one open: idle_in_transaction_session_timeout in PostgreSQL.
