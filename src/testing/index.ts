@@ -1,6 +1,6 @@
 // `docs/reference-testing.md` has the same order.
 export { TestCluster } from './test-cluster.ts';
-export type { Place, LockPlace, TestServerOptions } from './test-cluster.ts';
+export type { TestClusterOptions, Place, LockPlace, TestServerOptions } from './test-cluster.ts';
 export { TestProcess } from './test-process.ts';
 export type { TestProcessOptions } from './test-process.ts';
 export { connectToServer } from './connect-to-server.ts';

@@ -14,6 +14,14 @@ import { DirectNetwork } from './virtual/direct-network.ts';
 import { Host } from './virtual/host.ts';
 import { VirtualTime } from './virtual/time.ts';
 
+export interface TestClusterOptions {
+  /**
+   * The resourceVersion to start at. The default is 1. Pass `1763596440927791001n` to get versions and 24-digit fencing
+   * tokens as on some GKE clusters.
+   */
+  readonly initialResourceVersion?: bigint | string | undefined;
+}
+
 /** Where a lock or an election is. */
 export interface Place {
   /** The default is `default`. */
@@ -62,11 +70,13 @@ export class TestCluster implements AsyncDisposable {
   readonly #served: { service: string; namespace: string; host: ServingHost }[] = [];
   #servers = 0;
 
-  constructor() {
+  /** @throws TypeError if `initialResourceVersion` is invalid */
+  constructor(options: TestClusterOptions = {}) {
     this.handler = new ApiHandler({
       clock: new Host(this.#time),
       random: Math.random,
       tokenKey: randomBytes(16).toString('hex'),
+      initialResourceVersion: options.initialResourceVersion,
     });
   }
 

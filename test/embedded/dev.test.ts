@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { connect } from '../../src/index.ts';
 import { useDirectory } from '../cli/directory.ts';
 import { eventually, Program } from '../cli/program.ts';
+import { LARGE_VERSION } from '../large-version.ts';
 
 const directory = useDirectory();
 
@@ -69,6 +70,28 @@ describe('leasehold dev', () => {
     expect((await stat(state)).mode & 0o777).toBe(0o600);
     expect(fences[1]).toBeGreaterThan(fences[0] ?? 0n);
     expect(servedFences[1]).toBeGreaterThan(servedFences[0] ?? 0n);
+  });
+
+  it('raises the version of a state to --initial-resource-version, and continues there after a restart', async () => {
+    const fences: bigint[] = [];
+    for (const flags of [[], ['--initial-resource-version', String(LARGE_VERSION)], []]) {
+      const program = dev('--no-dashboard', '--state', directory('large.json'), ...flags);
+      const leasehold = await connect({ kubeconfig: await kubeconfigOf(program) });
+      fences.push(await leasehold.lock('kept').run(({ fence }) => fence));
+      await leasehold.close();
+      expect(await program.end()).toMatchObject({ code: 0, errors: '' });
+    }
+    const [small = 0n, large = 0n, restarted = 0n] = fences.map((fence) => fence / 65_536n);
+    expect(small).toBeLessThan(1_000n);
+    expect(large).toBeGreaterThan(LARGE_VERSION);
+    expect(restarted).toBeGreaterThan(large);
+    expect(restarted).toBeLessThan(large + 10_000n);
+  });
+
+  it('rejects an invalid --initial-resource-version as wrong usage', async () => {
+    const { code, errors } = await dev('--initial-resource-version', '1e18').finished;
+    expect(code).toBe(64);
+    expect(errors).toContain('--initial-resource-version must be an integer from 1 to');
   });
 
   it('says in one line that the port is taken', async () => {

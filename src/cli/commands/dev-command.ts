@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import type { Command } from 'commander';
 import { textOf } from '../../base/errors.ts';
+import { parseInitialVersion } from '../../testing/api-server/initial-version.ts';
 import { Failure } from '../exit-code-of.ts';
 import { EXIT } from '../exit-codes.ts';
 import { toType } from '../invocation.ts';
@@ -14,6 +15,7 @@ interface DevFlags {
   readonly port?: string;
   readonly state?: string;
   readonly kubeconfig?: string;
+  readonly initialResourceVersion?: string;
   readonly verbose?: true;
   readonly dashboard: boolean;
 }
@@ -46,9 +48,15 @@ versions, its certificate and tokens. With --port as well, clients simply
 continue. The file is saved a quarter of a second after each change, and at the
 end. It contains the key that signs tokens.
 
+Some clusters, such as those of GKE, have resourceVersions of 19 digits. Fencing
+tokens there have 24 digits and do not fit into 64 bits. To test your schema
+with such tokens, pass --initial-resource-version as in the last example. If
+the file of --state has a higher version, the server continues from that one.
+
 Examples
   leasehold dev
   leasehold dev --port 6443 --state dev.json --kubeconfig dev.kubeconfig
+  leasehold dev --initial-resource-version 1763596440927791001
 
 Exit code: 0 when ended by INT, TERM or HUP, or
   64     wrong usage
@@ -69,6 +77,7 @@ export function addDevCommand(program: Command): void {
       '--kubeconfig <file>',
       'write the kubeconfig here instead of into a temporary directory',
     )
+    .option('--initial-resource-version <n>', 'start at this resourceVersion')
     .option('--no-dashboard', 'serve no dashboard')
     .option('--verbose', 'log every request to stderr')
     .addHelpText('after', MANUAL)
@@ -87,6 +96,7 @@ function loadServer() {
 
 async function run(flags: DevFlags): Promise<void> {
   const port = flags.port === undefined ? 0 : portOf('--port', flags.port, 1);
+  const initialResourceVersion = initialVersionOf(flags);
   const ended = signalled();
   const [{ ApiServer }, { loadState, StateFile }, { clusterOf }, { serveDashboard }] =
     await loadServer();
@@ -100,6 +110,7 @@ async function run(flags: DevFlags): Promise<void> {
   await using server = await ApiServer.start({
     port,
     state,
+    initialResourceVersion,
     lockServers: true,
     ...(verbose
       ? { onServed: ({ method, url, status }) => say(`${method} ${url} ${String(status)}`) }
@@ -128,6 +139,14 @@ async function run(flags: DevFlags): Promise<void> {
     throw fileFailure(`the state ${stateFile ?? ''} cannot be written`, error);
   } finally {
     await rm(kubeconfig.remove, { recursive: true, force: true });
+  }
+}
+
+function initialVersionOf({ initialResourceVersion = '1' }: DevFlags): bigint {
+  try {
+    return parseInitialVersion(initialResourceVersion, '--initial-resource-version');
+  } catch (error) {
+    throw new Failure(EXIT.usage, textOf(error));
   }
 }
 

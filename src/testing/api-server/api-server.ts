@@ -15,7 +15,8 @@ import { podBinding } from './tokens.ts';
 
 /** The complete state of a server, as a value that JSON can hold. Another server can continue with it. */
 export interface ApiServerState {
-  readonly format: 1;
+  /** 2 if the resourceVersions exceed 2^53. Releases that would round them reject that format. */
+  readonly format: 1 | 2;
   /** @hidden */
   readonly store: StoreState;
   /** @hidden */
@@ -32,6 +33,11 @@ export interface ApiServerOptions {
    * certificate while it is valid, which is a year.
    */
   readonly state?: ApiServerState | undefined;
+  /**
+   * The resourceVersion to start at, unless `state` has a higher one. The default is 1. Pass `1763596440927791001n` to
+   * get versions and 24-digit fencing tokens as on some GKE clusters.
+   */
+  readonly initialResourceVersion?: bigint | string | undefined;
   /** The default is the machine's clock. Pass another one to control time in tests. */
   readonly clock?: Clock | undefined;
   /** The default is `Math.random`. */
@@ -102,6 +108,7 @@ export class ApiServer implements AsyncDisposable {
    * Starts a server, which takes about 20 ms.
    *
    * @throws Error with the code `EADDRINUSE` if the port is taken
+   * @throws TypeError if `initialResourceVersion` is invalid
    */
   static async start(options: ApiServerOptions = {}): Promise<ApiServer> {
     const { clock = systemClock(), random = Math.random, state, history } = options;
@@ -109,7 +116,14 @@ export class ApiServer implements AsyncDisposable {
     const wall = clock.wall();
     const kept = state && !hasExpired(state.certificate, wall) ? state.certificate : undefined;
     const certificate = kept ?? createServingCertificate(wall, 'kube-apiserver');
-    const handler = new ApiHandler({ clock, random, tokenKey, state: state?.store, history });
+    const handler = new ApiHandler({
+      clock,
+      random,
+      tokenKey,
+      state: state?.store,
+      history,
+      initialResourceVersion: options.initialResourceVersion,
+    });
     const { port = 0, onServed, lockServers = false } = options;
     try {
       const listener = await Listener.start(handler, certificate, port, onServed);
@@ -162,8 +176,8 @@ export class ApiServer implements AsyncDisposable {
    * Drops the history up to a version; the default is the current one. Watches, lists and continue
    * tokens from before it get a 410, as after a compaction of etcd.
    */
-  compact(resourceVersion?: number): void {
-    this.handler.store.compact(resourceVersion);
+  compact(resourceVersion?: number | bigint | string): void {
+    this.handler.store.compact(resourceVersion === undefined ? undefined : BigInt(resourceVersion));
   }
 
   /** Cuts one client or all clients off until the returned function is called. */
@@ -173,7 +187,8 @@ export class ApiServer implements AsyncDisposable {
 
   /** The state for {@link ApiServer.start}, on the same port or another one. */
   state(): ApiServerState {
-    return { format: 1, store: this.handler.store.state(), ...this.#secrets };
+    const store = this.handler.store.state();
+    return { format: typeof store.revision === 'number' ? 1 : 2, store, ...this.#secrets };
   }
 
   /** Closes all connections. `state` still works. */

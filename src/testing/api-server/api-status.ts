@@ -159,7 +159,7 @@ export function expired(message: string): StatusError {
   return new StatusError(410, 'Expired', message);
 }
 
-export function versionTooLarge(asked: number, current: number): StatusError {
+export function versionTooLarge(asked: bigint, current: bigint): StatusError {
   const message = `Timeout: Too large resource version: ${String(asked)}, current: ${String(current)}`;
   return new StatusError(504, 'Timeout', message, {
     causes: [{ reason: 'ResourceVersionTooLarge', message: 'Too large resource version' }],

@@ -4,6 +4,7 @@ import { readBody } from './body.ts';
 import { Controllers } from './controllers.ts';
 import { create } from './create.ts';
 import { discover } from './discovery.ts';
+import { parseInitialVersion } from './initial-version.ts';
 import { list, parseVersion, select } from './lists.ts';
 import type { KubeObject } from './object.ts';
 import { checkTimeout, deleteOptions, listOptions, patchOptions, writeOptions } from './options.ts';
@@ -45,6 +46,8 @@ export interface ApiHandlerOptions {
   readonly state?: StoreState | undefined;
   /** The minimal number of changes to keep; the default is 10,000. Older versions get a 410. */
   readonly history?: number | undefined;
+  /** The resourceVersion to start at, unless `state` has a higher one. The default is 1. */
+  readonly initialResourceVersion?: bigint | string | undefined;
 }
 
 /**
@@ -67,7 +70,9 @@ export class ApiHandler {
   /** @hidden Clock and random numbers are passed in, so that the same requests get the same answers. */
   constructor(options: ApiHandlerOptions) {
     const { clock, random, state, history = DEFAULT_HISTORY } = options;
-    this.store = new Store(history, state);
+    const { initialResourceVersion = 1n } = options;
+    const initialRevision = parseInitialVersion(initialResourceVersion, 'initialResourceVersion');
+    this.store = new Store(history, state, initialRevision);
     this.tokens = new Tokens(options.tokenKey);
     this.#context = { store: this.store, clock, random };
     this.#hub = new WatchHub(this.store);

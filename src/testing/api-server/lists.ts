@@ -47,7 +47,7 @@ export function select(
 }
 
 /** The objects that match a selection at the current revision, or at an earlier one. */
-export function selected(store: Store, selection: Selection, revision: number): KubeObject[] {
+export function selected(store: Store, selection: Selection, revision: bigint): KubeObject[] {
   const { key, prefix, resource } = selection;
   const { storage } = resource;
   if (key === undefined || revision !== store.revision) {
@@ -62,7 +62,7 @@ const CONTINUE_EXPIRED =
 
 /** Where a list continues: after this key, at this revision, or at the current one if -1. */
 interface Continuation {
-  readonly revision: number;
+  readonly revision: bigint;
   readonly after: string;
 }
 
@@ -74,7 +74,7 @@ export function list({ store }: Context, selection: Selection, options: ListOpti
   }
   if (from && from.revision > 0 && from.revision < store.compacted) {
     // The answer also says how to continue.
-    const next = { continue: writeToken({ revision: -1, after: from.after }) };
+    const next = { continue: writeToken({ revision: -1n, after: from.after }) };
     throw new StatusError(410, 'Expired', CONTINUE_EXPIRED, undefined, next);
   }
   const relativeKey = (object: KubeObject): string => keyOf(object).slice(selection.prefix.length);
@@ -101,7 +101,7 @@ export function list({ store }: Context, selection: Selection, options: ListOpti
   };
 }
 
-function wantedRevision(store: Store, options: ListOptions): number {
+function wantedRevision(store: Store, options: ListOptions): bigint {
   const asked = parseVersion(options.resourceVersion, (why) =>
     badRequest(`invalid resource version: ${why}`),
   );
@@ -120,8 +120,8 @@ function wantedRevision(store: Store, options: ListOptions): number {
 export function parseVersion(
   text: string,
   problem: (why: string) => Error = (why) => new StatusError(500, undefined, why),
-): number {
-  if (/^\d*$/.test(text)) return Number(text);
+): bigint {
+  if (/^\d*$/.test(text)) return BigInt(text);
   const shown = JSON.stringify(text);
   throw problem(
     `resourceVersion: Invalid value: ${shown}: strconv.ParseUint: parsing ${shown}: invalid syntax`,
@@ -131,7 +131,8 @@ export function parseVersion(
 const TOKEN_VERSION = 'meta.k8s.io/v1';
 
 function writeToken({ revision, after }: Continuation): string {
-  const token = JSON.stringify({ v: TOKEN_VERSION, rv: revision, start: `/${after}\u0000` });
+  const start = JSON.stringify(`/${after}\u0000`);
+  const token = `{"v":"${TOKEN_VERSION}","rv":${String(revision)},"start":${start}}`;
   return Buffer.from(token).toString('base64url');
 }
 
@@ -141,11 +142,14 @@ function readToken(text: string): Continuation {
   const decoded = Buffer.from(text, 'base64url');
   const why = jsonProblem(decoded.toString('latin1'));
   if (why !== '') throw problem(why);
-  const token: unknown = JSON.parse(decoded.toString('utf8'));
-  const { v, rv, start } = isJsonObject(token) ? token : {};
+  const json = decoded.toString('utf8');
+  const token: unknown = JSON.parse(json);
+  const { v, start } = isJsonObject(token) ? token : {};
+  // `JSON.parse` rounds a revision above 2^53, so its digits are taken from the text.
+  const rv = /"rv"\s*:\s*(-?\d+)\s*[,}]/.exec(json)?.[1];
   if (v !== TOKEN_VERSION) throw problem('server does not recognize this encoded version');
-  if (typeof rv !== 'number' || typeof start !== 'string' || !start.startsWith('/')) {
+  if (rv === undefined || typeof start !== 'string' || !start.startsWith('/')) {
     throw problem('encoded start key empty');
   }
-  return { revision: rv, after: start.slice(1).replace(/\u0000$/, '') };
+  return { revision: BigInt(rv), after: start.slice(1).replace(/\u0000$/, '') };
 }

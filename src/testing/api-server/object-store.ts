@@ -15,7 +15,7 @@ export interface StoreEvent {
   readonly storage: string;
   /** `namespace/name`, or only the name. */
   readonly key: string;
-  readonly revision: number;
+  readonly revision: bigint;
   /** The object after the change. For a deletion, its last state with the version of the deletion. */
   readonly object: KubeObject;
   /** The object before the change. */
@@ -24,8 +24,14 @@ export interface StoreEvent {
 
 /** The content of a store as JSON, with which another store can continue. */
 export interface StoreState {
-  readonly revision: number;
+  /** A decimal string if a JSON number cannot hold it exactly. */
+  readonly revision: number | string;
   readonly objects: Readonly<Record<string, readonly KubeObject[]>>;
+}
+
+/** Converts a revision to the form that it has in a {@link StoreState}. */
+export function revisionToJson(revision: bigint): number | string {
+  return revision <= Number.MAX_SAFE_INTEGER ? Number(revision) : String(revision);
 }
 
 interface Collection {
@@ -33,7 +39,7 @@ interface Collection {
   /** Sorted keys. Undefined after an object was created or deleted. */
   keys: string[] | undefined;
   /** The revision of the latest change. 0 if this store has seen none. */
-  latest: number;
+  latest: bigint;
 }
 
 export function keyOf(object: KubeObject): string {
@@ -50,15 +56,19 @@ export class Store {
   readonly #listeners = new Set<(event: StoreEvent) => void>();
   readonly #historyLimit: number;
   #history: StoreEvent[] = [];
-  #revision: number;
-  #compacted: number;
+  #revision: bigint;
+  #compacted: bigint;
 
-  /** @param historyLimit - minimal number of events to keep; it keeps up to twice as many */
-  constructor(historyLimit: number, state?: StoreState) {
+  /**
+   * @param historyLimit - minimal number of events to keep; it keeps up to twice as many
+   * @param initialRevision - ignored if `state` has a higher one, because revisions must never go back
+   */
+  constructor(historyLimit: number, state?: StoreState, initialRevision = 1n) {
     this.#historyLimit = historyLimit;
-    this.#revision = state?.revision ?? 1;
-    // The history of the other store is unknown.
-    this.#compacted = state ? state.revision : 0;
+    const restored = BigInt(state?.revision ?? 1);
+    this.#revision = restored > initialRevision ? restored : initialRevision;
+    // The history before the first revision is unknown.
+    this.#compacted = this.#revision > 1n ? this.#revision : 0n;
     for (const [storage, objects] of Object.entries(state?.objects ?? {})) {
       const collection = this.#collection(storage);
       for (const object of objects) collection.objects.set(keyOf(object), object);
@@ -66,18 +76,18 @@ export class Store {
   }
 
   /** The revision of the latest write. */
-  get revision(): number {
+  get revision(): bigint {
     return this.#revision;
   }
 
   /** The history up to this revision has been dropped. */
-  get compacted(): number {
+  get compacted(): bigint {
     return this.#compacted;
   }
 
   /** @internal The revision of the latest change of this kind; 0 if there was none. */
-  latest(storage: string): number {
-    return this.#collections.get(storage)?.latest ?? 0;
+  latest(storage: string): bigint {
+    return this.#collections.get(storage)?.latest ?? 0n;
   }
 
   get(storage: string, key: string): KubeObject | undefined {
@@ -100,7 +110,7 @@ export class Store {
   }
 
   /** Like {@link list}, but at `revision`, which must not be compacted. */
-  listAt(revision: number, storage: string, prefix = ''): KubeObject[] {
+  listAt(revision: bigint, storage: string, prefix = ''): KubeObject[] {
     if (revision >= this.#revision) return this.list(storage, prefix);
     const then = new Map<string, KubeObject | undefined>();
     for (const event of this.since(revision).reverse()) {
@@ -130,7 +140,7 @@ export class Store {
     const { objects } = collection;
     const key = keyOf(object);
     const previous = objects.get(key);
-    const revision = this.#revision + 1;
+    const revision = this.#revision + 1n;
     const stored = withMetadata(object, { resourceVersion: String(revision) });
     let type: StoreEvent['type'] = previous ? 'MODIFIED' : 'ADDED';
     if (isDeletion) {
@@ -152,7 +162,7 @@ export class Store {
   }
 
   /** The changes after `revision`, which must not be compacted. */
-  since(revision: number): StoreEvent[] {
+  since(revision: bigint): StoreEvent[] {
     return this.#history.slice(countWhile(this.#history, (event) => event.revision <= revision));
   }
 
@@ -160,7 +170,7 @@ export class Store {
   compact(revision = this.#revision): void {
     if (revision <= this.#compacted) return;
     this.#history = this.since(revision);
-    this.#compacted = Math.min(revision, this.#revision);
+    this.#compacted = revision < this.#revision ? revision : this.#revision;
   }
 
   /** Calls `listener` for every write, in order, until the returned function is called. */
@@ -176,7 +186,7 @@ export class Store {
       [...collection.objects.values()],
     ]);
     return {
-      revision: this.#revision,
+      revision: revisionToJson(this.#revision),
       objects: Object.fromEntries(objects) as StoreState['objects'],
     };
   }
@@ -184,7 +194,7 @@ export class Store {
   #collection(storage: string): Collection {
     let collection = this.#collections.get(storage);
     if (!collection) {
-      collection = { objects: new Map(), keys: undefined, latest: 0 };
+      collection = { objects: new Map(), keys: undefined, latest: 0n };
       this.#collections.set(storage, collection);
     }
     return collection;

@@ -1,12 +1,13 @@
 import { randomUUID } from 'node:crypto';
 import { readFile, rename, rm, writeFile } from 'node:fs/promises';
 import type { ApiServerState } from './api-server.ts';
+import { revisionToJson } from './object-store.ts';
 
 /**
  * A server that was killed has not saved its last versions. Clients may know them, so the next
  * server must not use them again.
  */
-const SKIPPED_VERSIONS = 1_000;
+const SKIPPED_VERSIONS = 1_000n;
 
 /**
  * Reads the state of a server. Undefined if the file does not exist.
@@ -23,11 +24,11 @@ export async function loadState(file: string): Promise<ApiServerState | undefine
   }
   const state = JSON.parse(text) as Partial<ApiServerState>;
   const { format, store, tokenKey, certificate } = state;
-  if ((format as unknown) !== 1 || !store || tokenKey === undefined || !certificate) {
+  if ((format !== 1 && format !== 2) || !store || tokenKey === undefined || !certificate) {
     throw new Error('it is no state of leasehold dev');
   }
-  const revision = store.revision + SKIPPED_VERSIONS;
-  return { format: 1, store: { ...store, revision }, tokenKey, certificate };
+  const revision = revisionToJson(BigInt(store.revision) + SKIPPED_VERSIONS);
+  return { format, store: { ...store, revision }, tokenKey, certificate };
 }
 
 /** Replaces the file atomically. Only this user can read it, as it contains the key for tokens. */

@@ -21,7 +21,7 @@ import type { Context, Store, StoreEvent } from './object-store.ts';
  */
 export type WatchDialect = 'full' | 'no-watch-list' | 'no-watch-progress' | 'held-back' | 'begun';
 
-const CACHED_CHANGES = 100;
+const CACHED_CHANGES = 100n;
 const NO_WATCH_LIST =
   'sendInitialEvents is forbidden for watch unless the WatchList feature gate is enabled';
 const NO_PROGRESS =
@@ -78,9 +78,9 @@ class Watch {
   readonly #request: WatchRequest;
   readonly #sink: WatchSink;
   /** Changes up to this version were sent, or are not wanted. */
-  #seen = 0;
+  #seen = 0n;
   /** The version at which it starts to send changes. */
-  #began = 0;
+  #began = 0n;
   #isFirst = true;
   #over = false;
   readonly #endings: (() => void)[] = [];
@@ -93,10 +93,10 @@ class Watch {
     this.#sink = sink;
   }
 
-  open(from: number): void {
+  open(from: bigint): void {
     const { store, clock, random } = this.#context;
     const { selection, options } = this.#request;
-    const tellsInitialState = options.sendInitialEvents ?? from === 0;
+    const tellsInitialState = options.sendInitialEvents ?? from === 0n;
     const error = this.#problem(tellsInitialState, from);
     if (error) {
       // The answer has already started, so the error becomes an event.
@@ -104,7 +104,7 @@ class Watch {
       this.#end();
       return;
     }
-    this.#seen = tellsInitialState || from === 0 ? store.revision : from;
+    this.#seen = tellsInitialState || from === 0n ? store.revision : from;
     if (tellsInitialState) this.#tellInitialState();
     else if (from > 0) this.#replay(from);
     const lifetime = (options.timeoutSeconds ?? SHORTEST_LIFETIME_SECONDS * (1 + random())) * 1_000;
@@ -131,7 +131,7 @@ class Watch {
   }
 
   /** Why the watch cannot begin. */
-  #problem(tellsInitialState: boolean, from: number): StatusError | undefined {
+  #problem(tellsInitialState: boolean, from: bigint): StatusError | undefined {
     const { revision, compacted } = this.#context.store;
     const { dialect, options } = this.#request;
     if (tellsInitialState) {
@@ -139,9 +139,9 @@ class Watch {
       if (isRefused) return new StatusError(500, 'InternalError', NO_PROGRESS);
       return from > revision ? versionTooLarge(from, revision) : undefined;
     }
-    const cached = dialect === 'no-watch-list' ? revision - CACHED_CHANGES : 0;
-    const oldest = Math.max(cached, compacted);
-    if (from === 0 || from >= oldest) return undefined;
+    const cached = dialect === 'no-watch-list' ? revision - CACHED_CHANGES : 0n;
+    const oldest = cached > compacted ? cached : compacted;
+    if (from === 0n || from >= oldest) return undefined;
     return expired(`too old resource version: ${String(from)} (${String(oldest)})`);
   }
 
@@ -157,7 +157,7 @@ class Watch {
     }
   }
 
-  #replay(from: number): void {
+  #replay(from: bigint): void {
     const { selection } = this.#request;
     const prefix = selection.key ?? selection.prefix;
     for (const event of this.#context.store.since(from)) {

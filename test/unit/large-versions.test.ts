@@ -1,0 +1,63 @@
+import { describe, expect, it } from 'vitest';
+import { ApiServer, TestCluster, type ApiServerState } from '../../src/testing/index.ts';
+import { LARGE_VERSION } from '../large-version.ts';
+import { LEASES, Served } from './api-server-served.ts';
+
+describe('the embedded API server at a 19-digit resourceVersion', () => {
+  const options = { initialResourceVersion: LARGE_VERSION };
+
+  it('resumes a watch at exactly the given version', () => {
+    const served = new Served(options);
+    const [, second, third] = ['a', 'b', 'c'].map((name) => served.create(name).metadata);
+    const { events } = served.watch(`resourceVersion=${second?.resourceVersion ?? ''}`);
+    expect(events.map(({ object }) => object.metadata.resourceVersion)).toEqual([
+      third?.resourceVersion,
+    ]);
+    expect(BigInt(third?.resourceVersion ?? 0)).toBeGreaterThan(LARGE_VERSION);
+  });
+
+  it('continues a list at exactly the version of its first page', () => {
+    const served = new Served(options);
+    for (const name of ['a', 'b']) served.create(name);
+    const first = served.send('GET', `${LEASES}?limit=1`).body.metadata;
+    served.create('c');
+    const rest = served.send('GET', `${LEASES}?continue=${first.continue ?? ''}`).body;
+    expect(rest.metadata.resourceVersion).toBe(first.resourceVersion);
+    expect(rest.items?.map(({ metadata }) => metadata.name)).toEqual(['b']);
+  });
+
+  it('saves its exact version as JSON, and never goes back to a lower one', async () => {
+    await using first = await ApiServer.start(options);
+    const state = JSON.parse(JSON.stringify(first.state())) as ApiServerState;
+    expect(state.format).toBe(2);
+    await using second = await ApiServer.start({ state, initialResourceVersion: 5n });
+    expect(second.handler.store.revision).toBe(first.handler.store.revision);
+  });
+
+  it('still saves small versions in format 1', async () => {
+    await using server = await ApiServer.start();
+    const revision = Number(server.handler.store.revision);
+    expect(server.state()).toMatchObject({ format: 1, store: { revision } });
+  });
+});
+
+describe('TestCluster with initialResourceVersion', () => {
+  it('hands out increasing tokens that exceed 64 bits', async () => {
+    await using cluster = new TestCluster({ initialResourceVersion: String(LARGE_VERSION) });
+    const [first, second] = [cluster.process('first'), cluster.process('second')];
+    const held = await first.leasehold.lock('invoices').acquire();
+    const next = second.leasehold.lock('invoices').acquire();
+    first.crash();
+    expect(held.fence).toBeGreaterThan(2n ** 64n);
+    expect((await cluster.settled(next)).fence).toBeGreaterThan(held.fence);
+  });
+
+  it.each(['', '0', '-1', '1e18', '0x10', 2n ** 63n])('rejects %o', (initialResourceVersion) => {
+    expect(() => new TestCluster({ initialResourceVersion })).toThrow(/an integer from 1 to/);
+  });
+
+  it('rejects a number that has lost digits', () => {
+    const initialResourceVersion = Number(LARGE_VERSION) as unknown as bigint;
+    expect(() => new TestCluster({ initialResourceVersion })).toThrow(/a bigint or a string/);
+  });
+});
