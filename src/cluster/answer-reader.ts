@@ -1,7 +1,10 @@
 import type { IncomingHttpHeaders } from 'node:http';
 
 /** Those that somebody reads. */
-export type AnswerHeaders = Pick<IncomingHttpHeaders, 'date' | 'retry-after' | 'warning'>;
+export type AnswerHeaders = Pick<
+  IncomingHttpHeaders,
+  'date' | 'location' | 'retry-after' | 'warning'
+>;
 
 /** A whole answer. */
 export interface Answer {
@@ -23,6 +26,7 @@ export const MOST_ANSWER_BYTES = 64 * 1024 * 1024;
 const KEEP_ALIVE_MARGIN_MS = 1_000;
 const HEADERS = new Set([
   ...['connection', 'content-length', 'date', 'keep-alive', 'retry-after', 'transfer-encoding'],
+  'location',
   'warning',
 ]);
 const NOTHING = Buffer.alloc(0);

@@ -14,6 +14,9 @@ interface StatusBody {
 const MOST_MESSAGE_CHARACTERS = 4_096;
 /** API servers ask for a few seconds. A longer pause would cost every session. */
 const MOST_RETRY_AFTER_MS = 60_000;
+const MAX_LOCATION_CHARACTERS = 300;
+/** Enough for the list of checks that `/readyz` returns, which has about 2 KiB. */
+const MAX_TEXT_BYTES = 16_384;
 
 /**
  * Reads the outcome of a request from its HTTP answer. Only refusals of the API server itself count, as the 404 of a proxy
@@ -39,16 +42,32 @@ export function readAnswer<T>(status: number, headers: AnswerHeaders, bytes: Buf
       retryAfter,
     };
   }
-  const what = isStatus
+  let what = isStatus
     ? (messageOf(answer) ?? 'without a message')
     : `an answer that is not of a Kubernetes API server: ${bytes.toString('utf8', 0, 100).trim()}`;
+  if (isRedirect(status)) what = `a redirect ${redirectTarget(headers)}`;
   return {
     kind: 'unknown',
     sent: true,
     status,
+    ...(status === 500 && !isStatus ? { text: bytes.toString('utf8', 0, MAX_TEXT_BYTES) } : {}),
     error: new Error(`HTTP ${String(status)}, ${what}`),
     retryAfter,
   };
+}
+
+export function isRedirect(status: number | undefined): boolean {
+  return status !== undefined && status >= 300 && status < 400;
+}
+
+/** Omits the query and the user info: login pages put secrets there, and values that differ in every response. */
+function redirectTarget({ location = '' }: AnswerHeaders): string {
+  const target = location
+    .replace(/[?#].*/s, '')
+    .replace(/\/\/[^/]*@/, '//')
+    .replace(/[^\x21-\x7e]/g, '?')
+    .slice(0, MAX_LOCATION_CHARACTERS);
+  return target === '' ? 'without a Location' : `to ${target}`;
 }
 
 function messageOf({ message }: StatusBody): string | undefined {

@@ -5,6 +5,8 @@ import type { KubeRequest, Requests } from './transport.ts';
 const VERBS = ['get', 'watch', 'post', 'put', 'patch', 'delete'];
 /** One of several API servers may say that it is ready, and another one deny the request. */
 export const ROUNDS = 4;
+/** The checks of `/readyz` that fail only during startup. Others, such as `etcd` or `kms-providers`, do not affect RBAC. */
+const FAILED_STARTUP_CHECK = /^\[-\](informer-sync|poststarthook\/\S+) failed/m;
 
 /**
  * Tells a denial that may pass from a missing permission. After a restart, kube-apiserver denies all requests of ordinary
@@ -59,14 +61,17 @@ export class Permissions {
   }
 }
 
-/** Asks the API server whether it is not ready yet. Of several, the same one may answer if the lane is the same. */
+/** Asks the API server whether it is still starting. Of several, the same one may answer if the lane is the same. */
 export async function isStarting(
   requests: Requests,
   limits: Pick<KubeRequest, 'deadline' | 'lane'>,
 ): Promise<boolean> {
   const ready = await requests.request({ method: 'GET', path: '/readyz', ...limits });
-  // If it is ready, it answers with the text `ok`, which is no object.
-  if (ready.kind !== 'refused') return ready.kind === 'unknown' && ready.status !== 200;
+  if (ready.kind === 'done') return false;
+  // Without a response, the server may be restarting. The response is plain text, so its outcome is `unknown`, too.
+  if (ready.kind === 'unknown') {
+    return ready.status === undefined || FAILED_STARTUP_CHECK.test(ready.text ?? '');
+  }
   // Every user may ask this, but only after the server has read its roles.
   return ready.status === 429 || ready.message.includes('cannot get path "/readyz"');
 }

@@ -1,11 +1,13 @@
 import type { Agent, ClientRequest } from 'node:http';
-import { asError } from '../base/errors.ts';
+import { asError, LeaseholdError } from '../base/errors.ts';
 import { isIP } from 'node:net';
 import { builtins } from '../base/builtins.ts';
 import type { Clock } from '../base/clock.ts';
 import type { ClusterAccess } from './sockets.ts';
 
 const USER_AGENT = 'leasehold';
+const PLUGIN_TIMEOUT =
+  'the credential plugin returned no credentials before the deadline; it may be waiting for you to log in again';
 
 export type RequestHeaders = Readonly<Record<string, string | string[]>>;
 
@@ -66,7 +68,7 @@ export class Endpoint {
     const { promise, resolve } = Promise.withResolvers<Error>();
     const abort = (): void => resolve(new Error('aborted'));
     const cancel = this.#clock.schedule(deadline, () =>
-      resolve(new Error('no credentials before the deadline')),
+      resolve(new LeaseholdError('CONFIGURATION', PLUGIN_TIMEOUT)),
     );
     signal?.addEventListener('abort', abort, { once: true });
     if (signal?.aborted) abort();
@@ -74,6 +76,11 @@ export class Endpoint {
     cancel();
     signal?.removeEventListener('abort', abort);
     return headers;
+  }
+
+  /** Reports the status of a response. A success ends the backoff of a credential plugin. */
+  onStatus(status: number): void {
+    if (status >= 200 && status < 300) this.#access.onAccepted?.();
   }
 
   call(method: string, path: string, headers: RequestHeaders, agent: Agent): ClientRequest {

@@ -38,6 +38,8 @@ export interface Unknown {
   readonly sent: boolean;
   /** The HTTP status; absent if there was no answer. */
   readonly status?: number;
+  /** The body of a 500 that is no `Status` object, such as that of `/readyz`. */
+  readonly text?: string;
   readonly error: unknown;
   readonly retryAfter: number | undefined;
 }

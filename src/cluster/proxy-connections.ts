@@ -50,7 +50,8 @@ export class ProxyConnections {
       fail(new Error('the answer is a change of protocol'));
     });
     call.on('response', (response) => void read(response).then(end));
-    call.end(body);
+    // With a string as the body, Node would encode the headers as UTF-8 a second time.
+    call.end(body === undefined ? undefined : Buffer.from(body));
     return (why) => {
       call.destroy(why);
       // Node reports no error for a call that it has already ended itself.

@@ -26,6 +26,8 @@ export interface ClusterAccess {
    * @param refused - whether the server has refused the last one (401), so that it must be read again
    */
   authorization(refused: boolean): string | undefined | Promise<string | undefined>;
+  /** Called after each successful request, which shows that the credentials work. */
+  onAccepted?(): void;
 }
 
 /**

@@ -1,6 +1,14 @@
 import { LeaseholdError, isLeaseholdError, textOf } from '../base/errors.ts';
+import { isRedirect } from './answer.ts';
 import { guardRefuses, guardSaysWait } from './principal.ts';
-import { isMissing, type Done, type Outcome, type Refused } from './outcome.ts';
+import {
+  isMissing,
+  type Done,
+  type Failure,
+  type Outcome,
+  type Refused,
+  type Unknown,
+} from './outcome.ts';
 
 const RULE_FOR_LEASES =
   'apiGroups ["coordination.k8s.io"], resources ["leases"], verbs ["get", "watch", "create", "update", "patch", "delete"]';
@@ -17,12 +25,26 @@ export function errorOf(
   permission = RULE_FOR_LEASES,
 ): LeaseholdError {
   if (outcome.kind === 'refused') return refusal(outcome, action, permission);
-  const cause = outcome.error;
-  // It says itself what is wrong with the credentials: the API server was not asked.
-  const why = isLeaseholdError(cause, 'CONFIGURATION')
-    ? cause.message
-    : `the API server did not answer (${textOf(cause)}); check its address and the network`;
-  return new LeaseholdError('API_UNREACHABLE', `cannot ${action}: ${why}`, { cause });
+  const message = `cannot ${action}: ${explainUnknown(outcome)}`;
+  return new LeaseholdError('API_UNREACHABLE', message, { cause: outcome.error });
+}
+
+/** Whether a request failed because the credentials were rejected, or because a plugin returned none. */
+export function needsLogin(failure: Failure): boolean {
+  if (failure.status === 401) return true;
+  return failure.kind === 'unknown' && isLeaseholdError(failure.error, 'CONFIGURATION');
+}
+
+function explainUnknown({ error, status }: Unknown): string {
+  // The request was not sent, and the error already says what is wrong with the credentials.
+  if (isLeaseholdError(error, 'CONFIGURATION')) return error.message;
+  if (status === 401) {
+    return `a gateway in front of the API server does not accept the credentials (${textOf(error)}); log in again`;
+  }
+  if (isRedirect(status)) {
+    return `leasehold does not follow redirects (${textOf(error)}); check the address of the API server, or log in again if that is a login page`;
+  }
+  return `the API server did not answer (${textOf(error)}); check its address and the network`;
 }
 
 /**
@@ -42,7 +64,7 @@ function refusal(refused: Refused, action: string, permission: string): Leasehol
   if (refused.status === 401) {
     return new LeaseholdError(
       'UNAUTHORIZED',
-      `cannot ${action}: the API server does not accept the credentials (${answer}); check the token or certificate, and that the Pod still exists`,
+      `cannot ${action}: the API server does not accept the credentials (${answer}); log in again, or check the token or certificate and that the Pod still exists`,
     );
   }
   if (refused.causes.some((cause) => cause.reason === 'NamespaceTerminating')) {

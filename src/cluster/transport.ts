@@ -180,6 +180,7 @@ export class Transport implements Requests {
       if (isStaleSocket(answer)) this.#connections.dropIdle(lane);
       return answer;
     }
+    this.#endpoint.onStatus(answer.status);
     this.#heed(answer.headers);
     return readAnswer(answer.status, answer.headers, answer.bytes);
   }

@@ -81,6 +81,7 @@ export class WatchConnections {
         if (failure) how(failure);
       }).catch(asError);
       if (isError(begun)) return unanswered(failure ?? begun);
+      this.#endpoint.onStatus(begun.status);
       this.#heed(begun.headers);
       if (begun.status === 200) {
         const stream = watchStream(begun.body, begun.source, () => cancel());

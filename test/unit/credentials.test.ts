@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { givenCredentials, type Given } from '../../src/cluster/access/credentials.ts';
 import type { Clock } from '../../src/base/clock.ts';
@@ -56,32 +57,67 @@ describe('credentials that a program gives', () => {
     answers[0]?.(given('typed'));
     expect(await later).toBe('typed');
   });
+});
 
-  it('are asked for at most once a second while they are refused, or cannot be had', async () => {
-    let asked = 0;
-    let isBroken = false;
-    const obtain = (): Promise<Given> => {
-      asked += 1;
-      return isBroken ? Promise.reject(new Error('no network')) : Promise.resolve(given('same'));
+describe('the backoff of a credential plugin', () => {
+  /** A plugin whose first credentials are rejected, with a client that retries every 250 ms. */
+  async function rejected(result: () => Promise<Given>) {
+    const runs: number[] = [];
+    const obtain = (refused: boolean): Promise<Given> => {
+      if (!refused) return Promise.resolve(given('first'));
+      runs.push(now);
+      return result();
     };
     const credentials = givenCredentials({ obtain, interactive: false }, clock);
     await credentials.authorization(false);
-    const refusedFor = async (milliseconds: number): Promise<unknown> => {
-      let last: unknown;
-      const end = now + milliseconds;
-      for (; now < end; now += 50) {
-        last = await Promise.resolve(credentials.authorization(true)).catch(
-          (error: unknown) => error,
-        );
+    /** Returns the seconds after which the plugin ran. */
+    const retryFor = async (seconds: number): Promise<number[]> => {
+      const start = now;
+      for (; now < start + seconds * 1_000; now += 250) {
+        Promise.resolve(credentials.authorization(true)).catch(() => undefined);
+        await setImmediate();
       }
-      return last;
+      return runs.splice(0).map((at) => (at - start) / 1_000);
     };
-    expect(await refusedFor(3_000)).toBe('same');
-    expect(asked).toBe(1 + 3);
-    isBroken = true;
-    expect(await refusedFor(3_000)).toEqual(new Error('no network'));
-    expect(asked).toBe(1 + 3 + 3);
-    isBroken = false;
-    expect(await refusedFor(50)).toBe('same');
+    return { credentials, retryFor };
+  }
+  const fail = (): Promise<Given> => Promise.reject(new Error('the login has expired'));
+
+  it.each([
+    ['fails', fail],
+    ['returns rejected credentials', () => Promise.resolve(given('same'))],
+  ])('doubles from one second to five minutes while the plugin %s', async (_, result) => {
+    const { retryFor } = await rejected(result);
+    expect(await retryFor(1_200)).toEqual([0, 1, 3, 7, 15, 31, 63, 127, 255, 511, 811, 1_111]);
+  });
+
+  it('reports the last failure until the plugin runs again', async () => {
+    let result = fail;
+    const { credentials, retryFor } = await rejected(() => result());
+    await retryFor(10);
+    result = () => Promise.resolve(given('new'));
+    await expect(credentials.authorization(true)).rejects.toThrow('the login has expired');
+    now += 5_000;
+    expect(await credentials.authorization(true)).toBe('new');
+  });
+
+  it('starts at one second again after the API server has accepted a request', async () => {
+    const { credentials, retryFor } = await rejected(fail);
+    await retryFor(600);
+    credentials.onAccepted?.();
+    expect(await retryFor(5)).toEqual([0, 1, 3]);
+  });
+
+  it('also applies to a plugin that waits minutes for a browser before it fails', async () => {
+    const waiting: { until: number; reject: (error: Error) => void }[] = [];
+    const { retryFor } = await rejected(
+      () => new Promise((_, reject) => waiting.push({ until: now + 180_000, reject })),
+    );
+    const runsPerMinute: number[] = [];
+    for (let minute = 0; minute < 60; minute += 1) {
+      runsPerMinute.push((await retryFor(60)).length);
+      for (const run of waiting) if (run.until <= now) run.reject(new Error('no login'));
+    }
+    expect(runsPerMinute.slice(30).reduce((sum, runs) => sum + runs)).toBeLessThanOrEqual(6);
   });
 });

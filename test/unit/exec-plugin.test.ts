@@ -162,7 +162,7 @@ describe('an exec plugin', () => {
     const credentials = await access(script(`[ ! -e ${files.path('gone')} ] && ${give}`));
     files.write('gone', '');
     now += 60_000;
-    await expect(credentials.authorization(false)).rejects.toThrow(/exit code 1$/);
+    await expect(credentials.authorization(false)).rejects.toThrow(/exit code 1; log in again/);
     write(script(printed({ token: 'two' })));
     expect(await credentials.authorization(false)).toBe('Bearer two');
   });
@@ -221,7 +221,10 @@ describe('an exec plugin that cannot be used is an error', () => {
   });
 
   it.each([
-    ['exit 3', /: exec plugin sh: failed with exit code 3$/],
+    [
+      'exit 3',
+      /: exec plugin sh: failed with exit code 3; log in again if your login has expired$/,
+    ],
     ['echo secret', /printed something that is not JSON$/],
     ['echo []', /printed no ExecCredential with a status$/],
     [`echo '{ "kind": "Status" }'`, /printed no ExecCredential of client.authentication.k8s.io/],

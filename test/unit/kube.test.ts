@@ -145,7 +145,9 @@ describe('a permission that is denied', () => {
   });
 
   const ready = answer(200, 'ok');
-  const starting = answer(500, '[-]informer-sync failed');
+  const failing = (check: string): Outcome<unknown> =>
+    answer(500, `${'[+]ping ok\n'.repeat(200)}[-]${check} failed: reason withheld\n`);
+  const starting = failing('informer-sync');
   const unread = refused(403, 'Forbidden', 'forbidden: User "jane" cannot get path "/readyz"');
 
   it.each([
@@ -153,6 +155,20 @@ describe('a permission that is denied', () => {
     ['may come if the API server has just started', starting, false, true],
     ['may come if the API server denies what every user may ask', unread, false, true],
     ['is missing if a proxy denies everything', denied, false, false],
+    [
+      'may come while a post-start hook runs',
+      failing('poststarthook/rbac/bootstrap-roles'),
+      false,
+      true,
+    ],
+    [
+      'is missing if only an unrelated readiness check fails',
+      failing('kms-providers'),
+      false,
+      false,
+    ],
+    ['is missing if a gateway does not route /readyz', answer(404, 'not found'), false, false],
+    ['is missing if a gateway fails on /readyz', answer(502, 'bad gateway'), false, false],
     ['is missing otherwise', ready, false, false],
   ])('%s', async (_, readiness, isListed, mayPass) => {
     const requests = requestsOf((path) => (path === '/readyz' ? readiness : denied));
@@ -172,6 +188,7 @@ describe('a permission that is denied', () => {
 
   it.each([
     ['is missing if the API server is ready', ready, '', false],
+    ['is missing if only an unrelated readiness check fails', failing('etcd'), '', false],
     ['is unknown if the API server has just started', starting, '', undefined],
     [
       'is unknown if the API server says that it is ready, and knows no roles yet',

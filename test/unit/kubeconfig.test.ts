@@ -130,7 +130,7 @@ describe('a kubeconfig', () => {
     now += 31_000;
     expect(await credentials.authorization(true)).toBe('Bearer t');
     process.kill(Number(files.read('pid')));
-    await expect(first).rejects.toThrow(/failed with SIGTERM$/);
+    await expect(first).rejects.toThrow(/failed with SIGTERM;/);
   });
 
   it('read again gives credentials of its own context, and only for the same server', async () => {

@@ -8,7 +8,7 @@ import {
   type Refused,
   type Unknown,
 } from '../../cluster/outcome.ts';
-import { errorOf } from '../../cluster/status-error.ts';
+import { errorOf, needsLogin } from '../../cluster/status-error.ts';
 import type { Finding } from './finding.ts';
 
 interface VersionInfo {
@@ -41,8 +41,8 @@ export async function reach({ transport, access }: Cluster): Promise<Reached | F
   const outcome = await transport.request<VersionInfo>({ method: 'GET', path: '/version' });
   const answered = Date.now();
   if (outcome.kind === 'done') return { answer: outcome, asked, answered };
+  if (needsLogin(outcome)) return unauthenticated(outcome);
   if (outcome.kind === 'refused') {
-    if (outcome.status === 401) return unauthenticated(outcome);
     // The server is there, but does not show its version.
     const answer: Done<VersionInfo> = { kind: 'done', body: {}, serverTime: undefined };
     return { answer, asked, answered };
@@ -147,7 +147,7 @@ function unauthenticated(outcome: Refused | Unknown): Finding {
     check: 'identity',
     level: 'bad',
     message: errorOf(outcome, 'authenticate').message,
-    remedy: 'renew the credentials: token, certificate or exec plugin',
+    remedy: 'log in again, or renew the token or certificate',
   };
 }
 

@@ -35,7 +35,11 @@ export function authProvider(
       try {
         await config.applyToHTTPSOptions(options);
       } catch (error) {
-        throw problem(source, `auth-provider gives no credentials: ${textOf(error)}`, error);
+        throw problem(
+          source,
+          `auth-provider gives no credentials: ${textOf(error)}; log in again if your login has expired`,
+          error,
+        );
       }
       return {
         authorization: options.headers?.Authorization,

@@ -9,8 +9,12 @@ import { reread } from './reread.ts';
 const MOST_AT_ONCE = 3;
 /** A program that does not answer within this time is considered stuck. */
 const PATIENCE_MS = 30_000;
-/** After a failure or a second refusal, the program is not called again for this time. */
-const PAUSE_MS = 1_000;
+/**
+ * The delay after a run that failed, or that replaced rejected credentials. It starts well below a TTL, so that a holder
+ * survives a transient failure, and doubles up to minutes, because some plugins open a browser tab on every run.
+ */
+const MIN_BACKOFF_MS = 1_000;
+const MAX_BACKOFF_MS = 5 * 60_000;
 const NO_CERTIFICATE: Certificate = {};
 
 export type Certificate = Pick<AgentOptions, 'cert' | 'key'>;
@@ -19,6 +23,7 @@ export interface Credentials {
   /** Replaces the certificate in the kubeconfig. It is the same object until it changes. */
   readonly certificate: Certificate;
   readonly authorization: ClusterAccess['authorization'];
+  readonly onAccepted?: () => void;
 }
 
 /** Credentials from a program or a library. */
@@ -49,33 +54,38 @@ export function givenCredentials(
   let last = first;
   let calledAt = 0;
   let asking: Promise<Given> | undefined;
-  /** Until when the last answer is valid. Undefined without an answer. */
-  let standsUntil: number | undefined;
+  /** How the latest run ended. Undefined while it is running. */
+  let ended: { readonly at: number; readonly backsOff: boolean } | undefined;
+  /** The runs that failed or replaced rejected credentials since the API server last accepted a request. */
+  let retries = 0;
   let running = 0;
+  const backoff = (): number =>
+    Math.min(MAX_BACKOFF_MS, MIN_BACKOFF_MS * 2 ** Math.max(0, retries - 1));
   const start = (refused: boolean): Promise<Given> => {
     calledAt = clock.now();
-    standsUntil = undefined;
+    ended = undefined;
     running += 1;
-    const end = (pause: number): void => {
+    const end = (backsOff: boolean): void => {
       running -= 1;
-      if (asking === answer) standsUntil = clock.now() + pause;
+      if (backsOff) retries += 1;
+      if (asking === answer) ended = { at: clock.now(), backsOff };
     };
     const answer = source.obtain(refused).then(
       (given) => {
-        end(refused ? PAUSE_MS : 0);
+        end(refused);
         return given;
       },
       (error: unknown) => {
-        end(PAUSE_MS);
+        end(true);
         throw error;
       },
     );
     return answer;
   };
   const isOver = (): boolean => {
-    if (standsUntil !== undefined) return clock.now() >= standsUntil;
+    if (ended) return !ended.backsOff || clock.now() - ended.at >= backoff();
     const patience = PATIENCE_MS * 2 ** Math.max(0, running - MOST_AT_ONCE + 1);
-    return !source.interactive && clock.now() - calledAt > patience;
+    return !source.interactive && clock.now() - calledAt > Math.max(patience, backoff());
   };
   return {
     get certificate() {
@@ -89,6 +99,9 @@ export function givenCredentials(
         last = await asking;
       }
       return last.authorization;
+    },
+    onAccepted() {
+      retries = 0;
     },
   };
 }

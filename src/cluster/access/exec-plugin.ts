@@ -67,7 +67,10 @@ export function execPlugin(
           throw notStarted(error as Error);
         }) as Promise<[number | null, string | null]>,
       ]);
-      if (code !== 0) throw fault(`failed with ${signal ?? `exit code ${String(code)}`}`);
+      if (code !== 0) {
+        const exit = signal ?? `exit code ${String(code)}`;
+        throw fault(`failed with ${exit}; log in again if your login has expired`);
+      }
       const given = credentialsIn(output);
       if (typeof given === 'string') throw fault(given);
       // If our clock is ahead, every credential seems to have expired. Then the API server decides.

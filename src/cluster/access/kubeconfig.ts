@@ -95,6 +95,7 @@ export async function kubeconfigAccess(
       if (refused || credentials.certificate !== certificate) tls(true);
       return header;
     },
+    onAccepted: () => credentials.onAccepted?.(),
   };
 }
 
@@ -153,12 +154,18 @@ export function impersonation(user: Fields): Record<string, string | string[]> {
   const name = text(user, 'as');
   const uid = text(user, 'as-uid');
   const groups = texts(user['as-groups']);
-  if (name !== undefined) headers['impersonate-user'] = name;
-  if (uid !== undefined) headers['impersonate-uid'] = uid;
-  if (groups.length > 0) headers['impersonate-group'] = groups;
+  if (name !== undefined) headers['impersonate-user'] = utf8Header(name);
+  if (uid !== undefined) headers['impersonate-uid'] = utf8Header(uid);
+  if (groups.length > 0) headers['impersonate-group'] = groups.map(utf8Header);
   const extra = user['as-user-extra'];
   for (const [key, values] of Object.entries(isFields(extra) ? extra : {})) {
-    headers[`impersonate-extra-${encodeURIComponent(key).toLowerCase()}`] = texts(values);
+    headers[`impersonate-extra-${encodeURIComponent(key).toLowerCase()}`] =
+      texts(values).map(utf8Header);
   }
   return headers;
+}
+
+/** Node sends each character of a header as one byte, and the API server reads the bytes as UTF-8. */
+function utf8Header(value: string): string {
+  return Buffer.from(value).toString('latin1');
 }

@@ -180,7 +180,9 @@ class Way<T> {
 
   #outcomeOf(request: SentRequest, serve: (server: ApiServer) => Outcome<T>): Outcome<T> {
     const server = this.#server;
-    if (request.name === READINESS) return pageOf(server.forbids ? 500 : 200);
+    if (request.name === READINESS) {
+      return server.forbids ? pageOf(500, '[-]informer-sync failed: reason withheld') : pageOf(200);
+    }
     if (server.forbids) return forbidden(request);
     return this.#world.controlPlane.by(server, () => serve(server));
   }
@@ -232,6 +234,6 @@ function errorOf(status: number): Outcome<never> {
 }
 
 /** As something on the way says no, or an API server whether it is ready. */
-function pageOf(status: number): Outcome<never> {
-  return readAnswer<never>(status, {}, Buffer.from('<html>nginx</html>'));
+function pageOf(status: number, body = '<html>nginx</html>'): Outcome<never> {
+  return readAnswer<never>(status, {}, Buffer.from(body));
 }
