@@ -107,6 +107,10 @@ export function annotated(
 
 /** The resourceVersion as a number, to compare it with those of other Leases. */
 export function versionOf(lease: Lease): bigint {
-  const text = lease.metadata.resourceVersion ?? '';
+  return parseVersion(lease.metadata.resourceVersion ?? '');
+}
+
+/** Parses a resourceVersion, which can exceed 2^53. Returns 0 if it is not a number. */
+export function parseVersion(text: string): bigint {
   return /^\d+$/.test(text) ? BigInt(text) : 0n;
 }

@@ -3,6 +3,7 @@ import type { Lease } from '../../src/formats/lease.ts';
 import { holderPatterns } from '../../src/recovery/operator/holder.ts';
 import type { ObservedPod } from '../../src/recovery/operator/observed-pod.ts';
 import { PodIndex } from '../../src/recovery/operator/pod-index.ts';
+import { LARGE_VERSION } from '../large-version.ts';
 import { isReclaimable, type TermEnd } from '../../src/recovery/operator/term-reclaim.ts';
 import {
   UUID,
@@ -181,6 +182,15 @@ describe('a name that the next process has too', () => {
     expect(proof(held({ holder }), index.known('billing'))).toBeUndefined();
     expect(proof(held(), index.known('billing'))).toBeDefined();
   });
+});
+
+it('orders the states of a Pod exactly at 19-digit resourceVersions', () => {
+  const index = new PodIndex();
+  const at = (offset: bigint) => ({ ...pod(), resourceVersion: String(LARGE_VERSION + offset) });
+  index.written(at(0n));
+  index.answered(at(2n));
+  index.answered(at(1n));
+  expect(index.get(pod().uid)?.resourceVersion).toBe(at(2n).resourceVersion);
 });
 
 describe('a sidecar that ended before the leader', () => {

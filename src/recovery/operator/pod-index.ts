@@ -1,3 +1,4 @@
+import { parseVersion } from '../../formats/lease.ts';
 import type { KnownPods } from './holder.ts';
 import { Mirror } from './mirror.ts';
 import { withReports, type ObservedPod } from './observed-pod.ts';
@@ -84,7 +85,7 @@ export class PodIndex extends Mirror<ObservedPod> {
   /** Takes the answer to a write, unless the watch has already reported a newer state. */
   answered(pod: ObservedPod): void {
     const known = this.get(pod.uid);
-    if (known && Number(known.resourceVersion) < Number(pod.resourceVersion)) {
+    if (known && parseVersion(known.resourceVersion) < parseVersion(pod.resourceVersion)) {
       this.written(pod, true);
     }
   }
