@@ -12,6 +12,7 @@ rest. It checks
   the configuration, and whether the API server can be reached
   the versions of leasehold, Node and Kubernetes
   this machine's clock against the server's
+  whether fencing tokens fit into 64 bits
   the permissions for each use, with the rule to add if one is missing
   how fast the API server answers, and which outage the ttl tolerates
   silent sessions, stuck locks and deadlocks, with the command that repairs them

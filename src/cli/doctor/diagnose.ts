@@ -14,6 +14,7 @@ import { paintStdout, type Colour } from '../output/paint.ts';
 import { print, printLines } from '../output/stdout.ts';
 import { printable } from '../output/text.ts';
 import { wrapped } from '../wrapped.ts';
+import { checkTokens } from './check-tokens.ts';
 import type { Finding, Level } from './finding.ts';
 import { checkGuard } from './check-guard.ts';
 import { checkReads, checkTtl, checkWrites } from './check-latency.ts';
@@ -110,6 +111,7 @@ async function* diagnose(flags: DoctorFlags, ttl: number): AsyncGenerator<Findin
     yield finding;
     if (flags.write) yield await checkWrites(cluster, ttl);
     yield checkTtl(ttl, latency);
+    yield await checkTokens(cluster);
     yield await checkGuard(cluster);
     yield await checkOperator(cluster);
   } finally {
