@@ -15,7 +15,12 @@ export interface Attempt {
 }
 
 /** @param mode - with the fields that belong to it */
-export async function attempt(pod: Pod, mode: string, seen = 1, ttl = 15): Promise<Attempt> {
+export async function attempt(
+  pod: Pod,
+  mode: string,
+  seen: number | bigint = 1,
+  ttl = 15,
+): Promise<Attempt> {
   const own = await session(pod, { spec: { leaseDurationSeconds: ttl } });
   const { name, uid = '' } = own.metadata;
   return {
@@ -36,7 +41,7 @@ export async function attempts<const Who extends readonly (readonly [Pod, string
 
 /** The entry as that of a holder that was let in on this version of the lock. */
 export function holding({ text }: Attempt, locked: Lease): string {
-  const fence = String(Number(locked.metadata.resourceVersion) + 1);
+  const fence = String(BigInt(locked.metadata.resourceVersion ?? 0) + 1n);
   return `${text.replace(/ seen=[0-9]+/, '')} fence=${fence}`;
 }
 

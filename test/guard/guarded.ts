@@ -67,8 +67,14 @@ export class Guarded implements AsyncDisposable {
     directories: readonly string[],
     labelled: 'namespace' | 'leases' = 'namespace',
   ): Promise<Guarded> {
-    for (const manifest of manifestsOf(...directories.map((name) => `deploy/${name}/*.yaml`))) {
-      const path = `${COLLECTIONS[manifest.kind] ?? ''}/${manifest.metadata.name}`;
+    // Apply only the last variant of each object. Otherwise a test could run while the API server enforces an earlier one.
+    const manifests = new Map(
+      manifestsOf(...directories.map((name) => `deploy/${name}/*.yaml`)).map((manifest) => [
+        `${COLLECTIONS[manifest.kind] ?? ''}/${manifest.metadata.name}`,
+        manifest,
+      ]),
+    );
+    for (const [path, manifest] of manifests) {
       const contentType = 'application/apply-patch+yaml';
       const query = '?fieldManager=test&force=true';
       await cluster.expect('PATCH', path + query, manifest, { contentType });

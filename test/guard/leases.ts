@@ -79,7 +79,7 @@ export function entry(
 
 /** The entry with the fencing token of a grant decided on this version of the lock. */
 export function granted(locked: Lease, text: string): string {
-  return `${text} fence=${String(Number(locked.metadata.resourceVersion) + 1)}`;
+  return `${text} fence=${String(BigInt(locked.metadata.resourceVersion ?? 0) + 1n)}`;
 }
 
 export async function create(pod: Pod, lease: object): Promise<Lease> {

@@ -19,12 +19,14 @@ import {
   type Entries,
 } from './company.ts';
 import type { Pod } from './guarded.ts';
+import { largeVersions } from './large-versions.ts';
 import { NEVER_LAPSES, heldSpec, isDone, lock, refusal } from './leases.ts';
 import { expectRefused } from './refused.ts';
 
 /** Who holds beside whom: readers, and permits of a semaphore. */
 
 useCast();
+largeVersions();
 
 const reads = (pod: Pod) => [pod, 'shared'] as const;
 const writes = (pod: Pod) => [pod, 'exclusive'] as const;

@@ -2,6 +2,7 @@ import { startCluster } from '../cluster/server.ts';
 import { useCast } from './cast.ts';
 import { endedHolders } from './ended-holders.ts';
 import { Guarded } from './guarded.ts';
+import { largeVersions } from './large-versions.ts';
 
 /** `deploy/guard` alone, as before Kubernetes 1.36: every write to a lock is compared with all sessions. */
 
@@ -18,3 +19,4 @@ useCast(async () => {
 });
 
 endedHolders();
+largeVersions();

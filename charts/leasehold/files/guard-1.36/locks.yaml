@@ -235,7 +235,7 @@ spec:
         [variables.after[key].split(' ')].all(fields, fields.size() <= 16 && fields.filter(field,
         field.matches('^(session=.+|uid=.+|ttl=([1-9][0-9]{0,2}|[12][0-9]{3}|3[0-5][0-9]{2}|3600)|mode=(exclusive|shared|permit))$')).size()
         == 4 && fields.all(field, !(field.startsWith('seen=') || field.startsWith('fence=')) ||
-        field.matches('^[a-z]+=[0-9]{1,18}$')) && [fields.map(field, field.split('=')[0])].all(names, names.all(name,
+        field.matches('^[a-z]+=[0-9]{1,19}$')) && [fields.map(field, field.split('=')[0])].all(names, names.all(name,
         names.exists_one(other, other == name))) && (!('mode=permit' in fields) || (fields.filter(field,
         field.matches('^(weight|of)=[1-9][0-9]{0,6}$')).size() == 2 && fields.all(weight, !weight.startsWith('weight=')
         || fields.exists(of, of.startsWith('of=') && int(weight.substring(7)) <= int(of.substring(3))))))))
@@ -299,10 +299,10 @@ spec:
         itself, and if nobody waits
     - expression: >-
         !variables.update || variables.granted.size() == 0 || [variables.granted.map(key, ' ' +
-        variables.before['queue.leasehold.dev/' + key.substring(21)] + ' ') .map(text, text.matches(' seen=[0-9]{1,18}
-        ') ? int(text.split(' seen=')[1].split(' ')[0]) : 0).max()].all(last, variables.queueAfter.filter(key,
+        variables.before['queue.leasehold.dev/' + key.substring(21)] + ' ') .map(text, text.matches(' seen=[0-9]{1,19}
+        ') ? uint(text.split(' seen=')[1].split(' ')[0]) : 0u).max()].all(last, variables.queueAfter.filter(key,
         variables.after[key].startsWith('v=1 ')).map(key, ' ' + variables.after[key] + ' ') .all(text, !text.matches('
-        seen=[0-9]{1,18} ') || int(text.split(' seen=')[1].split(' ')[0]) >= last))
+        seen=[0-9]{1,19} ') || uint(text.split(' seen=')[1].split(' ')[0]) >= last))
       reason: Forbidden
       message: 'leasehold-guard/order: a lock is granted to those who wait in the order of their seen='
     - expression: >-

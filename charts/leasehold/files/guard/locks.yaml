@@ -181,7 +181,7 @@ spec:
         key.matches('^[a-z]+[.]leasehold[.]dev/[0-9a-z]+-[0-9]+$') && variables.after[key].size() <= 640
         && variables.after[key].matches('^v=1( [a-z]+=[^ ]+)+$') && [variables.after[key].split(' ')].all(fields, fields.size() <= 16
         && fields.filter(field, field.matches('^(session=.+|uid=.+|ttl=([1-9][0-9]{0,2}|[12][0-9]{3}|3[0-5][0-9]{2}|3600)|mode=(exclusive|shared|permit))$')).size() == 4
-        && fields.all(field, !(field.startsWith('seen=') || field.startsWith('fence=')) || field.matches('^[a-z]+=[0-9]{1,18}$'))
+        && fields.all(field, !(field.startsWith('seen=') || field.startsWith('fence=')) || field.matches('^[a-z]+=[0-9]{1,19}$'))
         && [fields.map(field, field.split('=')[0])].all(names, names.all(name, names.exists_one(other, other == name)))
         && (!('mode=permit' in fields) || (fields.filter(field, field.matches('^(weight|of)=[1-9][0-9]{0,6}$')).size() == 2
         && fields.all(weight, !weight.startsWith('weight=') || fields.exists(of, of.startsWith('of=')
@@ -240,12 +240,13 @@ spec:
       reason: Forbidden
       message: 'leasehold-guard/grant: a lock is granted to an entry that waited in it; without having waited one only enters itself, and if nobody waits'
     # In the order in which those who wait say that they came; who came at the same time is not told apart.
+    # 19 digits can overflow an int, but not a uint. With an overflow, one waiter could make every grant fail.
     - expression: >-
         !variables.update || variables.granted.size() == 0
         || [variables.granted.map(key, ' ' + variables.before['queue.leasehold.dev/' + key.substring(21)] + ' ')
-        .map(text, text.matches(' seen=[0-9]{1,18} ') ? int(text.split(' seen=')[1].split(' ')[0]) : 0).max()].all(last,
+        .map(text, text.matches(' seen=[0-9]{1,19} ') ? uint(text.split(' seen=')[1].split(' ')[0]) : 0u).max()].all(last,
         variables.queueAfter.filter(key, variables.after[key].startsWith('v=1 ')).map(key, ' ' + variables.after[key] + ' ')
-        .all(text, !text.matches(' seen=[0-9]{1,18} ') || int(text.split(' seen=')[1].split(' ')[0]) >= last))
+        .all(text, !text.matches(' seen=[0-9]{1,19} ') || uint(text.split(' seen=')[1].split(' ')[0]) >= last))
       reason: Forbidden
       message: 'leasehold-guard/order: a lock is granted to those who wait in the order of their seen='
     # Its owner may say something else of itself in it, once: clients read no entry that has a field twice.
