@@ -28,6 +28,8 @@ export interface ClusterOptions {
    * survive the machine.
    */
   readonly isDurable?: boolean;
+  /** The revision at which etcd starts; default: 1. */
+  readonly initialResourceVersion?: bigint | undefined;
 }
 
 /**
@@ -36,6 +38,7 @@ export interface ClusterOptions {
  * @throws ClusterUnavailableError when the binaries are missing and cannot be built.
  */
 export async function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
+  const { initialResourceVersion } = options;
   const binaries = await findBinaries();
   await using parts = new AsyncDisposableStack();
   const directory = await mkdtemp(join(tmpdir(), 'leasehold-cluster-'));
@@ -45,7 +48,7 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
   const port = options.port ?? (await freePort());
   const [connection] = await Promise.all([
     writeState(directory, port, options.network),
-    etcd.start(),
+    initialResourceVersion === undefined ? etcd.start() : etcd.startAt(initialResourceVersion),
   ]);
   const cluster: Cluster = new Cluster(connection, directory, etcd, {
     name: 'kube-apiserver',

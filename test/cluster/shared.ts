@@ -1,5 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { LARGE_VERSION } from '../large-version.ts';
 import { ClusterAccess, type ClusterConnection } from './access.ts';
 import { startCluster } from './server.ts';
 
@@ -13,6 +14,13 @@ export const sharedClusterVariable = 'LEASEHOLD_TEST_CLUSTER';
 export const isEmbedded = process.env.LEASEHOLD_TEST_SERVER === 'embedded';
 
 /**
+ * The shared real cluster starts at a 19-digit resourceVersion. Small versions are covered by the shared embedded server,
+ * which runs the same tests, and by the tests that start their own cluster. Other storage, such as kine, starts at 1.
+ */
+export const sharedInitialVersion =
+  isEmbedded || process.env.LEASEHOLD_TEST_STORAGE !== undefined ? undefined : LARGE_VERSION;
+
+/**
  * For vitest's `globalSetup`: one cluster per test run. When the variable is set already (by
  * `npm run cluster`), that cluster is used and left alone.
  */
@@ -20,7 +28,7 @@ export default async function setup(): Promise<() => Promise<void>> {
   if (process.env[sharedClusterVariable] !== undefined) {
     return async () => Promise.resolve();
   }
-  const cluster = await startCluster();
+  const cluster = await startCluster({ initialResourceVersion: sharedInitialVersion });
   process.env[sharedClusterVariable] = join(cluster.directory, 'connection.json');
   return async () => {
     Reflect.deleteProperty(process.env, sharedClusterVariable);

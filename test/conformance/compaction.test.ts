@@ -1,10 +1,5 @@
-import { once } from 'node:events';
-import { request, type IncomingMessage } from 'node:http';
-import { dirname, join } from 'node:path';
-import { json } from 'node:stream/consumers';
 import { beforeAll, describe, it } from 'vitest';
 import { ApiServer } from '../../src/testing/index.ts';
-import type { ClusterConnection } from '../cluster/access.ts';
 import { startCluster, type Cluster } from '../cluster/server.ts';
 import { sharedCluster } from '../cluster/shared.ts';
 import { serverVersion } from '../cluster/version.ts';
@@ -31,7 +26,7 @@ beforeAll(async () => {
   const [restarted] = cluster.apiServers;
   await restarted.end();
   cluster.close();
-  await compactEtcd(cluster.connection);
+  await cluster.etcd.compact();
   await restarted.start();
   real = Server.real(cluster);
   apiServer = await ApiServer.start();
@@ -53,26 +48,3 @@ describe.skipIf(keepsHistory)(
     );
   },
 );
-
-/**
- * Compacts the history of the real cluster's etcd up to now, as the API server does every five
- * minutes with what is older than that.
- */
-async function compactEtcd(connection: ClusterConnection): Promise<void> {
-  const socketPath = join(dirname(connection.kubeconfigPath), 'etcd.sock');
-  const { header } = await call(socketPath, '/v3/maintenance/status', {});
-  await call(socketPath, '/v3/kv/compaction', { revision: header.revision });
-}
-
-/** The JSON gateway of etcd. */
-async function call(
-  socketPath: string,
-  path: string,
-  body: object,
-): Promise<{ header: { revision: string } }> {
-  const asking = request({ socketPath, path, method: 'POST' }).end(JSON.stringify(body));
-  const [response] = (await once(asking, 'response')) as [IncomingMessage];
-  const answer = await json(response);
-  if (response.statusCode === 200) return answer as { header: { revision: string } };
-  throw new Error(`etcd refuses ${path}: ${JSON.stringify(answer)}`);
-}

@@ -13,7 +13,7 @@
  */
 import { beforeAll, describe, expect, it } from 'vitest';
 import { ApiServer } from '../../src/testing/index.ts';
-import { sharedCluster } from '../cluster/shared.ts';
+import { sharedCluster, sharedInitialVersion } from '../cluster/shared.ts';
 import { serverVersion } from '../cluster/version.ts';
 import { compactionCases } from './cases/compaction.ts';
 import { cases } from './cases/index.ts';
@@ -26,7 +26,7 @@ let embedded: Server;
 
 beforeAll(async () => {
   real = Server.real(await sharedCluster());
-  apiServer = await ApiServer.start();
+  apiServer = await ApiServer.start({ initialResourceVersion: sharedInitialVersion });
   embedded = Server.embedded(apiServer);
   return async () => {
     real.close();

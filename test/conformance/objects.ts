@@ -59,6 +59,8 @@ export async function createLock(api: Conversation): Promise<ApiObject> {
 }
 
 /** A uid that no object has. */
+/** A resourceVersion that no server of the tests reaches. */
+export const FUTURE_VERSION = '9000000000000000000';
 export const UNKNOWN_UID = '11111111-2222-4333-8444-555555555555';
 
 /** An entry of `managedFields` that a client has made up. */

@@ -96,7 +96,7 @@ class Normaliser {
 
   #versionsInQuery(text: string): string {
     return text
-      .replace(/resourceVersion=(\d{2,8})\b/, (_, version: string) => {
+      .replace(/resourceVersion=(\d{2,})\b/, (_, version: string) => {
         return `resourceVersion=${this.#atLeast(version)}`;
       })
       .replace(/continue=[^&]+/, 'continue=<token>');

@@ -1,6 +1,6 @@
 import { about, type Case, conform, conformEach } from '../case.ts';
 import type { Answer, Conversation } from '../conversation.ts';
-import { lease } from '../objects.ts';
+import { FUTURE_VERSION, lease } from '../objects.ts';
 
 /** Leases of which each selector picks some. */
 async function several(api: Conversation): Promise<void> {
@@ -161,8 +161,8 @@ export const listCases: readonly Case[] = about('list', [
   // After a restore of etcd a client may know versions that do not exist yet: not an empty list.
   conform('at a version of the future', '201 504 504', async (api) => {
     await api.post('leases', lease('a'));
-    await api.get('leases?resourceVersion=999999999&resourceVersionMatch=Exact');
-    await api.get('leases/a?resourceVersion=999999999');
+    await api.get(`leases?resourceVersion=${FUTURE_VERSION}&resourceVersionMatch=Exact`);
+    await api.get(`leases/a?resourceVersion=${FUTURE_VERSION}`);
   }),
   ...conformEach<string>(
     {

@@ -1,6 +1,7 @@
 import { about, type Case, conform, conformEach } from '../case.ts';
 import type { Conversation } from '../conversation.ts';
 import {
+  FUTURE_VERSION,
   FORGED,
   HELD,
   lease,
@@ -121,7 +122,7 @@ export const updateCases: readonly Case[] = [
     ...conformEach<object>(
       {
         '201 409 200': {
-          'a resourceVersion of the future': { resourceVersion: '999999999' },
+          'a resourceVersion of the future': { resourceVersion: FUTURE_VERSION },
           'another uid': { uid: UNKNOWN_UID },
           // The uid is looked at first, unlike in a patch.
           'another uid and a stale resourceVersion': { uid: UNKNOWN_UID, resourceVersion: '1' },

@@ -1,6 +1,6 @@
 import { about, conform, conformEach, type Case } from '../case.ts';
 import type { Conversation, WatchEvent } from '../conversation.ts';
-import { HELD, lease, RENEWED_LATER, seenByCache } from '../objects.ts';
+import { FUTURE_VERSION, HELD, lease, RENEWED_LATER, seenByCache } from '../objects.ts';
 
 const INITIAL = 'resourceVersionMatch=NotOlderThan&sendInitialEvents=true&allowWatchBookmarks=true';
 
@@ -209,13 +209,15 @@ export const watchCases: readonly Case[] = about('watch', [
   // After a restore of etcd: 200 and silence, so only polling finds out.
   conform('from a version of the future is silent', '201 200 201', async (api) => {
     await create(api, 'a');
-    const watch = await api.watch('leases?resourceVersion=999999999&timeoutSeconds=1');
+    const watch = await api.watch(`leases?resourceVersion=${FUTURE_VERSION}&timeoutSeconds=1`);
     await create(api, 'b');
     await watch.untilEnd();
   }),
   conform('initial events not older than a version of the future', '201 200', async (api) => {
     await create(api, 'a');
-    const watch = await api.watch(`leases?resourceVersion=999999999&timeoutSeconds=1&${INITIAL}`);
+    const watch = await api.watch(
+      `leases?resourceVersion=${FUTURE_VERSION}&timeoutSeconds=1&${INITIAL}`,
+    );
     await watch.untilEnd();
   }),
   conform('a name and a label', '201 200 201 200 200', async (api) => {
