@@ -131,6 +131,8 @@ function inPieces(socket: Duplex): Duplex {
 function answer(socket: Duplex, { status, message }: { status: number; message: string }): void {
   const body = JSON.stringify({ kind: 'Status', status: 'Failure', message, code: status });
   const length = String(Buffer.byteLength(body));
+  // The client resets the connection once it has read the rejection.
+  socket.on('error', () => undefined);
   socket.end(
     `HTTP/1.1 ${String(status)} No\r\ncontent-type: application/json\r\ncontent-length: ${length}\r\n\r\n${body}`,
   );
