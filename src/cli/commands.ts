@@ -9,6 +9,7 @@ import { addExecCommand } from './commands/exec-command.ts';
 import { addFenceCommand } from './commands/fence-command.ts';
 import { addLsCommand } from './commands/ls-command.ts';
 import { addOperatorCommand } from './commands/operator-command.ts';
+import { addProbeCommand } from './commands/probe-command.ts';
 import { addRepairCommands } from './commands/repair-commands.ts';
 import { addRunCommand } from './commands/run-command.ts';
 import { addServerCommand } from './commands/server-command.ts';
@@ -19,5 +20,6 @@ import { addWatchCommand } from './commands/watch-command.ts';
 export const COMMANDS: readonly ((program: Command) => void)[] = [
   ...[addExecCommand, addElectCommand, addRunCommand, addLsCommand, addDescribeCommand],
   ...[addWatchCommand, addRepairCommands, addFenceCommand, addDoctorCommand, addDashboardCommand],
-  ...[addServerCommand, addSidecarCommand, addOperatorCommand, addDevCommand, addCompletionCommand],
+  ...[addServerCommand, addSidecarCommand, addProbeCommand, addOperatorCommand, addDevCommand],
+  addCompletionCommand,
 ];

@@ -1,5 +1,6 @@
-import type { IncomingMessage, Server } from 'node:http';
+import type { IncomingMessage, RequestOptions, Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { builtins } from '../base/builtins.ts';
 
 export const MOST_BODY_BYTES = 16_384;
 
@@ -32,4 +33,25 @@ export async function bodyOf(request: IncomingMessage): Promise<string | undefin
     if (size <= MOST_BODY_BYTES) chunks.push(chunk);
   }
   return size <= MOST_BODY_BYTES ? Buffer.concat(chunks).toString() : undefined;
+}
+
+export const POD_UID_HEADER = 'leasehold-pod-uid';
+
+/**
+ * Sends a request without a body to a port of this machine, never through a proxy. Resolves with the response's head.
+ *
+ * @throws the error of the connection; an `AbortError` after `timeoutMs`
+ */
+export function requestLocally(
+  options: Pick<RequestOptions, 'host' | 'port' | 'method' | 'path'>,
+  timeoutMs: number,
+): Promise<IncomingMessage> {
+  return new Promise((resolve, reject) => {
+    const signal = AbortSignal.timeout(timeoutMs);
+    const request = builtins.http.request({ ...options, agent: false, signal }, (response) => {
+      response.destroy();
+      resolve(response);
+    });
+    request.on('error', reject).end();
+  });
 }

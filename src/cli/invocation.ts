@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { delimiter, join, sep } from 'node:path';
 
 const COMMAND =
-  /(?<!(?:--|npx|kubectl|by) )\bleasehold (?=(?:completion|dashboard|describe|dev|doctor|elect|exec|fence|ls|operator|pause|release|resign|resize|resume|revoke|run|server|sidecar|trigger|watch)\b)/g;
+  /(?<!(?:--|npx|kubectl|by) )\bleasehold (?=(?:completion|dashboard|describe|dev|doctor|elect|exec|fence|ls|operator|pause|probe|release|resign|resize|resume|revoke|run|server|sidecar|trigger|watch)\b)/g;
 
 let typed = 'leasehold';
 

@@ -1,11 +1,16 @@
+import type { IncomingMessage } from 'node:http';
 import { processNameOf } from '../api/identity.ts';
 import { systemClock } from '../cluster/system-clock.ts';
 import { firstAbort } from '../base/abort.ts';
 import { builtins } from '../base/builtins.ts';
 import { pause, type Clock } from '../base/clock.ts';
 import { invalid } from '../base/errors.ts';
+import type { ElectionSettings } from '../election/options.ts';
+import { MARGIN } from '../formats/validity.ts';
 import type { Election, Leadership } from '../index.ts';
 import { listen } from './http.ts';
+import type { PodGate } from './pod-gate.ts';
+import { refused } from './sidecar/refusal.ts';
 import { say } from './stderr.ts';
 
 const OBSERVE_AGAIN_MS = 5_000;
@@ -48,6 +53,21 @@ export function leaderName(own: string, leads: boolean, seen: string | undefined
   return [processNameOf(seen), seen].find((name) => name !== ownName) ?? '';
 }
 
+/** The durations of an election, in milliseconds. */
+export type ElectionTimes = Pick<
+  ElectionSettings,
+  'leaseDuration' | 'renewDeadline' | 'retryPeriod'
+>;
+
+/**
+ * How many milliseconds before the renew deadline a leader stops saying that it leads. A response at the deadline would
+ * count until the very moment at which others take over, and leave nothing for different clock rates. The margin is that
+ * of locks, unless that would leave a healthy leader too little time to renew.
+ */
+export function clockMargin({ leaseDuration, renewDeadline, retryPeriod }: ElectionTimes): number {
+  return Math.min(leaseDuration * MARGIN, (renewDeadline - retryPeriod) / 2);
+}
+
 interface Answer {
   readonly status: number;
   readonly type: 'application/json' | 'text/plain';
@@ -58,6 +78,7 @@ interface Answer {
 export class LeaderServer {
   /** For how long a program relies on the answer that this process leads. */
   readonly #answerCounts: number;
+  readonly #clockMargin: number;
   readonly #clock: Clock;
   readonly #tell: (message: string) => void;
   #election: Election | undefined;
@@ -65,10 +86,12 @@ export class LeaderServer {
   #seen: string | undefined;
   /** When a program was last told that this process leads. */
   #toldAt = Number.NEGATIVE_INFINITY;
+  /** The term that is about to be resigned. */
+  #draining: Leadership | undefined;
 
-  /** @param answerCounts - milliseconds from the end of a term's validity until another process may lead */
-  constructor(answerCounts: number, { clock = systemClock(), tell = say } = {}) {
-    this.#answerCounts = answerCounts;
+  constructor(times: ElectionTimes, { clock = systemClock(), tell = say } = {}) {
+    this.#answerCounts = times.leaseDuration - times.renewDeadline;
+    this.#clockMargin = clockMargin(times);
     this.#clock = clock;
     this.#tell = tell;
   }
@@ -79,13 +102,14 @@ export class LeaderServer {
    * @returns the port
    * @throws the error of `listen`
    */
-  async listen({ port, host }: HttpAddress): Promise<number> {
-    const server = builtins.http.createServer(({ method = '', url = '' }, response) => {
-      const { status, type, body } = this.answer(method, url);
+  async listen({ port, host }: HttpAddress, gate: PodGate): Promise<number> {
+    const server = builtins.http.createServer((request, response) => {
+      const { status, type, body } = this.#respond(request, gate);
       response.writeHead(status, {
         'content-type': type,
         'content-length': Buffer.byteLength(body),
         'cache-control': 'no-store',
+        ...gate.headers,
         ...(status === 405 ? { allow: 'GET, HEAD' } : {}),
       });
       // Node leaves out the body if the method is HEAD.
@@ -120,12 +144,18 @@ export class LeaderServer {
    */
   readonly lead = async (term: Leadership): Promise<void> => {
     await firstAbort(term.signal);
+    await this.drain(term);
+  };
+
+  /** Stops saying that this term leads. Resolves when no program relies on an earlier response. */
+  async drain(term: Leadership): Promise<void> {
+    this.#draining = term;
     const left = this.#toldAt + this.#answerCounts - this.#clock.now();
     if (left <= 0 || !term.valid) return;
     const seconds = (left / 1_000).toFixed(1);
     this.#tell(`resigns in ${seconds} s, as a program was told that this process leads`);
     await pause(this.#clock, left);
-  };
+  }
 
   answer(method: string, url: string): Answer {
     const text = (status: number, body: string): Answer => ({ status, type: 'text/plain', body });
@@ -146,6 +176,15 @@ export class LeaderServer {
     }
   }
 
+  #respond(request: IncomingMessage, gate: PodGate): Answer {
+    try {
+      return this.answer(request.method ?? '', gate.admit(request));
+    } catch (error) {
+      const { status, code, message } = refused(error);
+      return { status, type: 'text/plain', body: `${code}: ${message}\n` };
+    }
+  }
+
   #name(): string {
     return this.#election ? leaderName(this.#election.identity, this.#leads(), this.#seen) : '';
   }
@@ -153,7 +192,8 @@ export class LeaderServer {
   /** Whether this process leads, by its own clock, and was not asked to stop. The program that asks is told so. */
   #leads(): boolean {
     const term = this.#election?.leadership;
-    if (!term || term.signal.aborted) return false;
+    if (!term || term === this.#draining || term.signal.aborted) return false;
+    if (term.validFor < this.#clockMargin) return false;
     this.#toldAt = this.#clock.now();
     return true;
   }

@@ -60,6 +60,12 @@ export class LiveRun implements ScheduledRun {
     return !this.#isOver && this.#whyNot() === undefined;
   }
 
+  /** Milliseconds until the run has to stop if no further renewal succeeds. 0 when it is not valid. */
+  get validFor(): number {
+    const until = Math.min(this.#until, this.#begun.attempt.session.validUntil);
+    return this.valid ? Math.max(0, until - this.#clock.now()) : 0;
+  }
+
   get signal(): AbortSignal {
     return this.#controller.signal;
   }

@@ -1,4 +1,5 @@
 import { once } from 'node:events';
+import { PodGate } from '../../src/cli/pod-gate.ts';
 import { HttpServer } from '../../src/cli/sidecar/http-server.ts';
 import { Sidecar } from '../../src/cli/sidecar/sidecar.ts';
 import { connectPatiently, end, finishing, record, settings } from './self.ts';
@@ -6,7 +7,8 @@ import { connectPatiently, end, finishing, record, settings } from './self.ts';
 /** What `leasehold sidecar` does, with the clocks of the program's machine, and with a history. */
 const leasehold = await connectPatiently();
 const sidecar = new Sidecar(leasehold);
-const server = new HttpServer((...asked) => sidecar.handle(...asked), leasehold.clock);
+const gate = new PodGate({}, 'chaos');
+const server = new HttpServer((...asked) => sidecar.handle(...asked), gate, leasehold.clock);
 await server.listen(settings.sidecar ?? 0);
 if (!finishing.aborted) await once(finishing, 'abort');
 record({ type: 'closing' });

@@ -35,7 +35,7 @@ describe('the description of the sidecar', () => {
         expect(Object.keys(body.content['application/json'].schema.properties)).toEqual(inQuery);
       }
     }
-    expect(count).toBe(4);
+    expect(count).toBe(10);
   });
 
   it('has only rules for parameters that the sidecar checks', () => {
@@ -91,6 +91,7 @@ describe('a request', () => {
     ['POST', '/locks/x?metadata=job', '', 'JSON object'],
     ['POST', '/locks/', '', '1 to 1,024 characters'],
     ['POST', '/locks/%ff', '', 'percent-encoded'],
+    ['POST', '/jobs/x?every=1h', '', 'atMost is missing'],
     ['PUT', '/locks/x/', '', 'letters, digits'],
   ])('%s %s %s is refused with a hint', (method, url, body, hint) => {
     expect(() => readRequest(method, url, body)).toThrow(failure('INVALID_ARGUMENT', hint));

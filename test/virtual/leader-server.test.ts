@@ -1,10 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { LeaderServer, httpAddress, leaderName } from '../../src/cli/leader-server.ts';
-import { candidate, type Candidate } from './world/candidates.ts';
+import { candidateOf, type Candidate } from './world/candidates.ts';
 import { World } from './world/world.ts';
 
 /** The lease duration less the renew deadline. */
 const ANSWER_COUNTS = 5_000;
+const TIMES = { leaseDuration: 15_000, renewDeadline: 10_000, retryPeriod: 2_000 };
 const STEP_MS = 50;
 
 interface Sidecar extends Candidate {
@@ -14,10 +15,10 @@ interface Sidecar extends Candidate {
 }
 
 /** A candidate that leads for a program that asks it. */
-function sidecar(world: World, name: string): Sidecar {
-  const one = candidate(world, name);
+function sidecar(world: World, name: string, times = TIMES, rate = 1): Sidecar {
+  const one = candidateOf(world.process(name, { rate }), times);
   const parts = { clock: one.process.host, tell: () => undefined };
-  const server = new LeaderServer(ANSWER_COUNTS, parts);
+  const server = new LeaderServer(times, parts);
   void server.follow(one.election);
   const stopping = new AbortController();
   const ended = one.election.run(server.lead, { signal: stopping.signal });
@@ -59,7 +60,7 @@ async function untilNext(world: World, a: Sidecar, b: Sidecar): Promise<number> 
 
 describe('what a program is told that asks who leads', () => {
   it('is nobody before the first read', () => {
-    const server = new LeaderServer(ANSWER_COUNTS);
+    const server = new LeaderServer(TIMES);
     expect(server.answer('GET', '/')).toEqual({
       status: 200,
       type: 'application/json',
@@ -85,6 +86,38 @@ describe('what a program is told that asks who leads', () => {
     a.process.host.cut = false;
     await world.time.advance(60_000);
     expect(named(a)).toBe(b.election.identity);
+  });
+
+  it.each([
+    { ...TIMES, rate: 1.2 },
+    { leaseDuration: 60_000, renewDeadline: 40_000, retryPeriod: 5_000, rate: 1.2 },
+    { leaseDuration: 15_000, renewDeadline: 14_000, retryPeriod: 2_000, rate: 1.2 },
+    { leaseDuration: 5_000, renewDeadline: 3_000, retryPeriod: 2_000, rate: 1.1 },
+  ])('has expired before a candidate with a faster clock leads: %o', async ({ rate, ...times }) => {
+    const { world, time } = new World();
+    const a = sidecar(world, 'a', times);
+    await time.advance(1_000);
+    const b = sidecar(world, 'b', times, rate);
+    // The margin must not interrupt a healthy leader.
+    for (let elapsed = 0; elapsed < 2.5 * times.retryPeriod; elapsed += STEP_MS) {
+      expect(leads(a)).toBe(true);
+      await time.advance(STEP_MS);
+    }
+    a.process.host.cut = true;
+    const answerCounts = times.leaseDuration - times.renewDeadline;
+    expect(await untilNext(world, a, b)).toBeGreaterThanOrEqual(answerCounts);
+  });
+
+  it('counts on after the command of a term has ended', async () => {
+    const { world, time } = new World();
+    const { process, election, lead } = candidateOf(world.process('a'));
+    const server = new LeaderServer(TIMES, { clock: process.host, tell: () => undefined });
+    void server.follow(election);
+    const term = await time.settled(lead());
+    expect(server.answer('GET', '/leader').status).toBe(200);
+    const draining = server.drain(term);
+    expect(server.answer('GET', '/leader').status).toBe(503);
+    expect((await world.timed(draining)).took).toBeCloseTo(ANSWER_COUNTS, -1);
   });
 
   it('counts on after the process is told to end, and after others ask for its lead', async () => {

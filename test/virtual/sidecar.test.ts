@@ -26,7 +26,7 @@ let other: TestProcess;
 beforeEach(() => {
   cluster = new TestCluster();
   pod = cluster.process('pod');
-  sidecar = new Sidecar(pod.leasehold);
+  sidecar = new Sidecar(pod.leasehold, () => undefined);
   other = cluster.process('other');
   return () => cluster[Symbol.asyncDispose]();
 });
@@ -106,6 +106,9 @@ describe('a program that does not renew', () => {
     expect(cluster.holders('x')).toEqual(['pod']);
     expect(await ask('GET /locks/x/a')).toMatchObject({ status: 200, heldFor: 1 });
     await cluster.advance('1s');
+    expect(await ask('GET /locks/x/a')).toMatchObject({ status: 410, code: 'EXPIRED' });
+    // The margin of the last response: a quarter of its second.
+    await cluster.advance(250);
     expect(cluster.holders('x')).toEqual(['other']);
     await next;
     expect(await ask('PUT /locks/x/a')).toMatchObject({ status: 410, code: 'EXPIRED' });
@@ -281,7 +284,7 @@ test('elections that have failed do not count towards their limit', async () => 
     await ask(`GET /leader/x${String(n)}`);
   }
   await cluster.advance('1m');
-  expect(await ask('GET /leader/y')).toMatchObject({ status: 503, name: '' });
+  expect(await ask('GET /leader/y')).toMatchObject({ status: 200, name: 'pod' });
 });
 
 test.each([1, 2, 3, 4, 5, 6, 7, 8])(
@@ -289,7 +292,7 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8])(
   async (seed) => {
     const random = seeded(seed);
     const pods = [pod, cluster.process('second')];
-    const sidecars = [sidecar, new Sidecar(pods[1]?.leasehold ?? pod.leasehold)];
+    const sidecars = [sidecar, new Sidecar(pods[1]?.leasehold ?? pod.leasehold, () => undefined)];
     /** Until when a program relies on its hold, by its id. */
     const relied = new Map<string, number>();
     const known = new Map<string, Sidecar>();

@@ -6,7 +6,7 @@ import type { Leadership, Leasehold } from '../../index.ts';
 import { addConnectionOptions, open, type ConnectionFlags } from '../connection-options.ts';
 import { exitCodeOfSignal, exitCodesHelp } from '../exit-codes.ts';
 import { Guard } from '../command-guard.ts';
-import type { LeaderServer } from '../leader-server.ts';
+import type { ElectionTimes, LeaderServer } from '../leader-server.ts';
 import { SignalHandling } from '../signal-receiver.ts';
 import { say } from '../stderr.ts';
 
@@ -20,6 +20,9 @@ interface ElectFlags extends ConnectionFlags {
   readonly value?: string;
   readonly http?: string;
 }
+
+/** With a smaller fraction of the lease duration as its clock margin, `--http` prints a warning. */
+const MIN_CLOCK_MARGIN = 0.05;
 
 const MANUAL = `
 Becomes a candidate, runs the command while leading, and resigns when the
@@ -54,7 +57,8 @@ With --http
   A program that does work of the leader asks before each step. The answer that
   this process leads counts for --lease-duration minus --renew-deadline, 5 s by
   default, from when the program asked. Nobody else leads within that time, so
-  without a command leasehold may need as long to resign.
+  leasehold may need as long to resign. With hostNetwork, see 'leasehold probe
+  --help'.
 
 Examples
   leasehold elect scheduler -- node scheduler.js
@@ -108,9 +112,12 @@ export function addElectCommand(program: Command): void {
 async function elect(name: string, command: readonly string[], flags: ElectFlags): Promise<number> {
   const { leaseDuration, renewDeadline, retryPeriod, identity, leaderLabel = false } = flags;
   const { priority, value, http } = flags;
-  const marginMs =
-    ttlSeconds(leaseDuration, '--lease-duration') * 1_000 -
-    milliseconds(renewDeadline, '--renew-deadline');
+  const times = {
+    leaseDuration: ttlSeconds(leaseDuration, '--lease-duration') * 1_000,
+    renewDeadline: milliseconds(renewDeadline, '--renew-deadline'),
+    retryPeriod: milliseconds(retryPeriod, '--retry-period'),
+  };
+  const marginMs = times.leaseDuration - times.renewDeadline;
   const signals = new SignalHandling();
   try {
     if (command.length === 0 && http === undefined) {
@@ -118,7 +125,8 @@ async function elect(name: string, command: readonly string[], flags: ElectFlags
         'what to run is missing: give a command after --, or --http to tell other programs who leads',
       );
     }
-    const server = http === undefined ? undefined : await startServer(http, marginMs);
+    const scope = `election ${name} of namespace ${flags.namespace ?? '(not given)'}`;
+    const server = http === undefined ? undefined : await startServer(http, times, scope);
     const leasehold = await untilOver(openForElection(flags), signals.waiting);
     try {
       const election = leasehold.election(name, {
@@ -137,7 +145,7 @@ async function elect(name: string, command: readonly string[], flags: ElectFlags
       }
       for (;;) {
         const acquire = (): Promise<Leadership> => election.acquire(options);
-        const code = await runTerm(acquire, command, new Guard(marginMs), signals);
+        const code = await runTerm(acquire, command, new Guard(marginMs), signals, server);
         if (code !== undefined) return code;
         if (signals.isTerminating) return exitCodeOfSignal('SIGTERM');
       }
@@ -151,12 +159,26 @@ async function elect(name: string, command: readonly string[], flags: ElectFlags
 }
 
 /** Serves before the API server is asked, so that probes are answered while that cannot be reached. */
-async function startServer(http: string, answerCounts: number): Promise<LeaderServer> {
-  const { LeaderServer, httpAddress } = await import('../leader-server.ts');
+async function startServer(
+  http: string,
+  times: ElectionTimes,
+  scope: string,
+): Promise<LeaderServer> {
+  const [{ LeaderServer, clockMargin, httpAddress }, { PodGate }] = await Promise.all([
+    import('../leader-server.ts'),
+    import('../pod-gate.ts'),
+  ]);
   const address = httpAddress(http);
-  const server = new LeaderServer(answerCounts);
-  const port = await server.listen(address);
+  const server = new LeaderServer(times);
+  const gate = new PodGate(process.env, scope);
+  const port = await gate.reportingConflict(address, server.listen(address, gate));
   say(`tells who leads at port ${String(port)}`);
+  const margin = clockMargin(times);
+  if (margin > 0 && margin < times.leaseDuration * MIN_CLOCK_MARGIN) {
+    say(
+      `warning: these durations leave only ${String(margin)} ms for different clock rates, so two Pods may be told that they lead: give a longer --renew-deadline`,
+    );
+  }
   return server;
 }
 
@@ -185,6 +207,7 @@ async function runTerm(
   command: readonly string[],
   guard: Guard,
   signals: SignalHandling,
+  server: LeaderServer | undefined,
 ): Promise<number | undefined> {
   let term: Leadership | undefined;
   try {
@@ -197,6 +220,7 @@ async function runTerm(
     return await guard.run(command, variables, term, signals);
   } finally {
     guard.dismiss();
+    if (term) await server?.drain(term);
     await term?.resign();
   }
 }

@@ -3,12 +3,12 @@ import { firstAbort, untilOver } from '../../base/abort.ts';
 import { ttlSeconds } from '../../base/duration.ts';
 import { addConnectionOptions, open, type ConnectionFlags } from '../connection-options.ts';
 import { plainExitCodesHelp } from '../exit-codes.ts';
-import { portOf } from '../port-of.ts';
+import { sidecarPort } from '../port-of.ts';
 import { SignalHandling } from '../signal-receiver.ts';
 import { say } from '../stderr.ts';
 
 interface SidecarFlags extends ConnectionFlags {
-  readonly port: string;
+  readonly port?: string;
   readonly ttl: string;
 }
 
@@ -22,11 +22,14 @@ locks for them. They ask it over HTTP, at localhost only:
   curl -X DELETE "localhost:7117/locks/invoices/$id"     # releases it
 
 Each answer says for how long the lock is held. A program that does not renew it
-in time loses it. GET /openapi.json describes all requests.
+in time loses it. Elections and scheduled jobs work the same way, at /elections
+and /jobs. GET /openapi.json describes all requests.
+
+Pods with hostNetwork share localhost: see 'leasehold probe --help'.
 
 Runs until INT or TERM. Then it takes no new locks, and ends when programs have
-released theirs, or do not rely on them any more: after 80 % of the ttl at the
-latest.
+released theirs, or do not rely on them any more: after the ttl at the latest,
+plus the lockDelay of a lock that was left behind.
 
 Examples
   leasehold sidecar
@@ -46,7 +49,10 @@ export function addSidecarCommand(program: Command): void {
     .summary('hold locks for programs in other languages')
     .description('Holds locks for programs in any language, which ask for them over HTTP.')
     .usage('[options]')
-    .option('--port <number>', 'port at localhost; 0 for any free port', '7117')
+    .option(
+      '--port <number>',
+      'port at localhost; 0 for any free port (default: LEASEHOLD_SIDECAR_PORT, or 7117)',
+    )
     .option(
       '--ttl <duration>',
       'how long locks stay taken if the sidecar dies: 2s to 3600s',
@@ -70,19 +76,22 @@ function useLittleMemory(): void {
 
 async function runSidecar(flags: SidecarFlags): Promise<number> {
   useLittleMemory();
-  const port = portOf('--port', flags.port);
+  const port = sidecarPort(flags.port, process.env);
   ttlSeconds(flags.ttl, '--ttl');
   const signals = new SignalHandling();
-  const [{ Sidecar }, { HttpServer }] = await Promise.all([
+  const [{ Sidecar }, { HttpServer }, { PodGate }] = await Promise.all([
     import('../sidecar/sidecar.ts'),
     import('../sidecar/http-server.ts'),
+    import('../pod-gate.ts'),
   ]);
   const opening = open(flags, { ttl: flags.ttl }, { isForOthers: true });
   const leasehold = await untilOver(opening, signals.waiting);
   try {
     const sidecar = new Sidecar(leasehold);
-    const server = new HttpServer((...asked) => sidecar.handle(...asked), leasehold.clock);
-    say(`serves this machine at http://127.0.0.1:${String(await server.listen(port))}`);
+    const gate = new PodGate(process.env, `namespace ${leasehold.namespace}`);
+    const server = new HttpServer((...asked) => sidecar.handle(...asked), gate, leasehold.clock);
+    const chosen = await gate.reportingConflict({ port }, server.listen(port));
+    say(`serves this machine at http://127.0.0.1:${String(chosen)}`);
     await firstAbort(signals.waiting);
     await sidecar.close();
     await leasehold.close();

@@ -1,11 +1,26 @@
 import { linked, reasonOf, untilOver } from '../../base/abort.ts';
 import { pause, type Clock } from '../../base/clock.ts';
-import { LeaseholdError } from '../../base/errors.ts';
+import { asError, LeaseholdError } from '../../base/errors.ts';
+import { MARGIN } from '../../formats/validity.ts';
 import type { Held } from '../../index.ts';
 import { Hold } from '../../lock/held.ts';
 
 /** How long a program that has lost its connection has to come back. */
 const ABSENCE_MS = 5_000;
+
+const UNDELIVERED = new Error('the program had left before the sidecar could respond');
+
+/** A lock, a term of an election or a run of a job, as the library has granted it. */
+export interface Grant extends Pick<Held, 'fence' | 'validFor' | 'signal' | 'releaseRequested'> {
+  /** Only for a run of a job. */
+  readonly run?: { readonly tick: string; readonly tryNumber: number };
+  /**
+   * Never rejects.
+   *
+   * @param failure - why the work has not finished; a job stores it as the outcome
+   */
+  release(failure?: Error): Promise<void>;
+}
 
 /** What a program wants to hold. */
 export interface Wish {
@@ -13,13 +28,16 @@ export interface Wish {
   readonly lock: string;
   /** In which way it is to be held: an id keeps to one. */
   readonly mode: string;
+  /** How much longer the lock stays taken if the program stops renewing it. */
+  readonly lockDelayMs?: number;
   /** @param signal - ends the wait */
-  readonly acquire: (signal: AbortSignal) => Promise<Held>;
+  readonly acquire: (signal: AbortSignal) => Promise<Grant>;
 }
 
 /** What a program may rely on. */
 export interface Promised {
   readonly fence: bigint;
+  readonly run: Grant['run'];
   /** For how many milliseconds from now. */
   readonly heldFor: number;
   /** Why somebody asks for the lock. */
@@ -37,7 +55,11 @@ export class Claim {
   readonly #closing: AbortSignal;
   /** Rejects if the wait ends without the lock. */
   readonly #granted = Promise.withResolvers<undefined>();
-  #held: Held | undefined;
+  /** Aborts when the grant is given back, which may be later than `over`. */
+  readonly #released = new AbortController();
+  readonly #lockDelayMs: number;
+  #held: Grant | undefined;
+  #releasing: Promise<void> | undefined;
   /** How many requests wait for the lock. */
   #asking = 0;
   /** How long the lock is held without a renewal. */
@@ -47,13 +69,16 @@ export class Claim {
   #cancelEnd: () => void = () => undefined;
   /** Until when the program relies on an answer. */
   #promisedUntil = 0;
+  /** When work that was told to stop at the end of a promise has had its margin. */
+  #stoppedBy = 0;
   /** The requests for its release of which the program was told. */
   readonly #told = new Set<AbortSignal>();
 
   /** @param closing - aborts when the sidecar is told to end */
-  constructor({ lock, mode, acquire }: Wish, clock: Clock, closing: AbortSignal) {
+  constructor({ lock, mode, lockDelayMs = 0, acquire }: Wish, clock: Clock, closing: AbortSignal) {
     this.lock = lock;
     this.mode = mode;
+    this.#lockDelayMs = lockDelayMs;
     this.#clock = clock;
     this.#closing = closing;
     // Perhaps nobody asks for it.
@@ -61,12 +86,17 @@ export class Claim {
     acquire(this.over)
       .then((held) => this.#begin(held))
       // Also if it is lost at once.
-      .catch((error: unknown) => this.end(error));
+      .catch((error: unknown) => this.#end(asError(error)));
   }
 
   /** Its reason is an error for the program. */
   get over(): AbortSignal {
     return this.#over.signal;
+  }
+
+  /** Aborts when the claim keeps nobody else out any more. */
+  get released(): AbortSignal {
+    return this.#released.signal;
   }
 
   /** Whether any answer has said that the program holds the lock. */
@@ -92,7 +122,7 @@ export class Claim {
       await untilOver(this.#granted.promise, gone);
     } finally {
       this.#asking -= 1;
-      if (this.#asking === 0 && this.#until === Infinity) {
+      if (this.#asking === 0 && this.#until === Infinity && !this.over.aborted) {
         this.#endAt(this.#clock.now() + ABSENCE_MS);
       }
     }
@@ -117,14 +147,16 @@ export class Claim {
   promise(): Promised {
     const now = this.#clock.now();
     const held = this.#current();
+    const { fence, run } = held;
     const heldFor = Math.min(this.#until - now, held.validFor);
     this.#promisedUntil = Math.max(this.#promisedUntil, now + heldFor);
+    this.#stoppedBy = Math.max(this.#stoppedBy, now + heldFor / (1 - MARGIN));
     if (held instanceof Hold) held.promisedUntil = this.#promisedUntil;
     const requests = isAskedFor(held) ? [held.releaseRequested, this.#closing] : [this.#closing];
     const request = requests.find(({ aborted }) => aborted);
     if (request) this.#told.add(request);
     const releaseRequested = request ? reasonOf(request).message : null;
-    return { fence: held.fence, heldFor, releaseRequested };
+    return { fence, run, heldFor, releaseRequested };
   }
 
   /**
@@ -143,36 +175,68 @@ export class Claim {
 
   /** The sidecar is about to end: ends the claim when the program relies on no answer any more. */
   close(): void {
+    if (this.over.aborted) return;
     if (this.#held) this.#endAt(this.#promisedUntil);
-    else void this.end(reasonOf(this.#closing));
+    else this.#end(reasonOf(this.#closing));
   }
 
-  /** Ends the claim at once. Resolves when the lock is released. */
-  async end(reason: unknown): Promise<void> {
+  /**
+   * Ends the claim and releases the grant at once, because the program says that its work has stopped.
+   *
+   * @param reason - the error for later requests with this id
+   * @param failure - see {@link Grant.release}
+   */
+  async release(reason: Error, failure: Error | undefined): Promise<void> {
+    this.#abort(reason);
+    await this.#release(this.wasPromised ? failure : UNDELIVERED);
+  }
+
+  /**
+   * Ends the claim without the program's consent. Its work may still be stopping, so the grant is released only after
+   * the same margin that the library leaves at the end of a TTL.
+   */
+  #end(reason: Error, lockDelayMs = 0): void {
+    if (this.over.aborted) return;
+    this.#abort(reason);
+    if (!this.wasPromised) {
+      void this.#release(UNDELIVERED);
+      return;
+    }
+    const delay = Math.max(0, this.#stoppedBy - this.#clock.now()) + lockDelayMs;
+    if (delay === 0) void this.#release(reason);
+    else this.#cancelEnd = this.#clock.schedule(delay, () => void this.#release(reason));
+  }
+
+  #abort(reason: Error): void {
     this.#cancelEnd();
     this.#over.abort(reason);
     this.#granted.reject(reason);
-    await this.#held?.release();
   }
 
-  #begin(held: Held): void {
+  async #release(failure: Error | undefined): Promise<void> {
+    this.#released.abort(this.over.reason);
+    this.#releasing ??= this.#held?.release(failure);
+    await this.#releasing;
+  }
+
+  #begin(held: Grant): void {
     if (this.over.aborted) {
-      void held.release();
+      void held.release(UNDELIVERED);
       return;
     }
     this.#held = held;
-    held.signal.addEventListener('abort', () => void this.end(held.signal.reason));
+    held.signal.addEventListener('abort', () => this.#end(reasonOf(held.signal)));
     this.#granted.resolve(undefined);
     // Otherwise the program has to come back before its wait would have ended.
     if (this.#asking > 0) this.renew();
   }
 
   /** The hold, if it is not over. */
-  #current(): Held {
+  #current(): Grant {
     const held = this.#held;
     // The timer may be late.
     if (this.#clock.now() >= this.#until) this.#expire();
-    if (held && held.validFor <= 0) void this.end(lost(this.lock));
+    if (held && held.validFor <= 0) this.#end(lost(this.lock));
     if (this.over.aborted) throw reasonOf(this.over);
     if (held) return held;
     throw new LeaseholdError('TIMEOUT', `this id still waits for ${this.lock}`);
@@ -191,12 +255,12 @@ export class Claim {
 
   #expire(): void {
     const message = `${this.lock} was not renewed in time, so others can get it; stop the work that it protects`;
-    void this.end(new LeaseholdError('EXPIRED', message));
+    this.#end(new LeaseholdError('EXPIRED', message), this.#lockDelayMs);
   }
 }
 
 /** Most locks are never asked for: without a look at their signals, these are never made. */
-function isAskedFor(held: Held): boolean {
+function isAskedFor(held: Grant): boolean {
   return held instanceof Hold ? held.isAskedFor : held.releaseRequested.aborted;
 }
 

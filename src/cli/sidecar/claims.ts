@@ -1,6 +1,7 @@
 import { firstAbort, reasonOf } from '../../base/abort.ts';
 import type { Clock } from '../../base/clock.ts';
 import { isLeaseholdError, LeaseholdError, type LeaseholdErrorCode } from '../../base/errors.ts';
+import { onceEach } from '../../base/once-each.ts';
 import { Claim, type Wish } from './claim.ts';
 import { Refusal } from './refusal.ts';
 
@@ -24,6 +25,7 @@ interface Ending {
 /** The claims of all programs, by their ids. */
 export class Claims {
   readonly #clock: Clock;
+  readonly #warn: (message: string) => void;
   readonly #claims = new Map<string, Claim>();
   /** Why the holds of these ids are over, the oldest first. */
   readonly #used = new Map<string, Ending>();
@@ -32,8 +34,9 @@ export class Claims {
   /** Its reason is why there are no more claims. */
   readonly #closing = new AbortController();
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, log: (message: string) => void) {
     this.#clock = clock;
+    this.#warn = onceEach(log);
   }
 
   /**
@@ -60,10 +63,16 @@ export class Claims {
     throw inUse(id, claim);
   }
 
-  /** Ends the wait or releases the lock, if there is one. */
-  async release(id: string, lock: string): Promise<void> {
-    if (!this.#claims.has(id)) return;
-    await this.get(id, lock).end(RELEASED);
+  /**
+   * Ends the wait or releases the lock, if there is one.
+   *
+   * @param failure - why the work has not finished
+   */
+  async release(id: string, lock: string, failure?: Error): Promise<void> {
+    const releasing = this.#claims.has(id) && this.get(id, lock).release(RELEASED, failure);
+    // The POST, or a retry of it, may still be on its way. A script with a fixed id may instead clean up before its POST.
+    if (!this.#used.has(id) && looksRandom(id)) this.#remember(id, RELEASED);
+    await releasing;
   }
 
   /** Takes no new claims. Resolves when all are over and no program relies on an answer any more. */
@@ -72,7 +81,7 @@ export class Claims {
     this.#closing.abort(reason);
     const all = [...this.#claims.values()];
     for (const claim of all) claim.close();
-    await Promise.all(all.map(({ over }) => firstAbort(over)));
+    await Promise.all(all.map(({ released }) => firstAbort(released)));
   }
 
   #begin(id: string, wish: Wish): Claim {
@@ -84,9 +93,14 @@ export class Claims {
       const message = `${String(MOST_CLAIMS)} programs hold locks here or wait for them, which is the limit`;
       throw new LeaseholdError('SERVER_LIMIT', message);
     }
+    if (!looksRandom(id)) {
+      this.#warn(
+        `warning: id ${id} does not look random. Two programs that send the same id both hold the lock: use a new random id for each request to acquire`,
+      );
+    }
     const claim = new Claim(wish, this.#clock, closing);
     this.#claims.set(id, claim);
-    claim.over.addEventListener('abort', () => {
+    claim.released.addEventListener('abort', () => {
       this.#claims.delete(id);
       if (claim.wasPromised) this.#remember(id, reasonOf(claim.over));
     });
@@ -104,6 +118,17 @@ export class Claims {
     this.#used.set(id, { code, message: reason.message });
     if (this.#used.size > MOST_USED) this.#used.delete(this.#oldest.next().value ?? id);
   }
+}
+
+/**
+ * Whether the id could come from a random generator, such as `$RANDOM$RANDOM`, hex, a UUID, base32 or base64. Words and
+ * small numbers, such as `nightly` or `worker-1`, cannot.
+ */
+export function looksRandom(id: string): boolean {
+  if (id.length >= 16 && /[a-z]/.test(id) && /[A-Z]/.test(id)) return true;
+  return id
+    .split(/[-_]/)
+    .some((part) => part.length >= 20 || (part.length >= 6 && /\d.*\d/.test(part)));
 }
 
 function inUse(id: string, { lock, mode }: Claim): Refusal {

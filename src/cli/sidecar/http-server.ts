@@ -4,6 +4,7 @@ import { builtins } from '../../base/builtins.ts';
 import type { Clock } from '../../base/clock.ts';
 import { LeaseholdError } from '../../base/errors.ts';
 import { bodyOf, listen, MOST_BODY_BYTES } from '../http.ts';
+import type { PodGate } from '../pod-gate.ts';
 import { readRequest, type Call } from './request.ts';
 import { Refusal, refused } from './refusal.ts';
 
@@ -35,12 +36,14 @@ export type Handler = (call: Call, request: Request) => Answer | Promise<Answer>
 /** Serves programs of this machine over HTTP. */
 export class HttpServer {
   readonly #handle: Handler;
+  readonly #gate: PodGate;
   readonly #clock: Clock;
   readonly #servers: Server[] = [];
   /** How many requests have no answer yet. */
   #answering = 0;
 
-  constructor(handle: Handler, clock: Clock) {
+  constructor(handle: Handler, gate: PodGate, clock: Clock) {
+    this.#gate = gate;
     this.#handle = handle;
     this.#clock = clock;
   }
@@ -103,6 +106,7 @@ export class HttpServer {
       'content-type': isText ? 'text/plain; charset=utf-8' : 'application/json',
       'content-length': Buffer.byteLength(body),
       'cache-control': 'no-store',
+      ...this.#gate.headers,
       ...answer.headers,
     });
     // Node leaves out the body if the method is HEAD.
@@ -111,9 +115,10 @@ export class HttpServer {
 
   /** Never rejects. */
   async #answer(request: IncomingMessage, known: Request): Promise<Answer> {
-    const { method = '', url = '', headers } = request;
+    const { method = '', headers } = request;
     try {
       refuseBrowsers(headers);
+      const url = this.#gate.admit(request);
       if (this.#answering > MOST_REQUESTS) {
         throw new LeaseholdError('SERVER_LIMIT', 'too many requests wait for their answers');
       }

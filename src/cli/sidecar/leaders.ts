@@ -1,81 +1,158 @@
+import { linked, unlessAborted, untilOver } from '../../base/abort.ts';
+import type { Clock } from '../../base/clock.ts';
 import { asError, LeaseholdError } from '../../base/errors.ts';
-import type { Leasehold } from '../../index.ts';
+import type { Election, Leadership, Leasehold } from '../../index.ts';
 import { LeaderServer } from '../leader-server.ts';
-import { say } from '../stderr.ts';
+import { untilOtherLeads, type Elections } from './elections.ts';
+import type { Answer } from './http-server.ts';
+import { Refusal } from './refusal.ts';
 
-/** The election's lease duration minus its renew deadline, by default. */
-const ANSWER_COUNTS_MS = 5_000;
+/** The defaults of the library. */
+const ELECTION_TIMES = { leaseDuration: 15_000, renewDeadline: 10_000, retryPeriod: 2_000 };
 /** A program that has not asked for so long has perhaps died. */
 const UNASKED_MS = 30_000;
+/**
+ * The same while the Pod leads and no program knows it. If such terms lasted, Pods that poll rarely would pass the lead
+ * around between their requests, and none of them would ever be told that it leads.
+ */
+const UNREPORTED_TERM_MS = 2_000;
 const MOST_ELECTIONS = 100;
 
-interface Candidate {
-  readonly server: LeaderServer;
-  readonly leaving: AbortController;
+/** The candidacy of this Pod in one election. It ends when programs stop polling. */
+class Candidacy {
+  /** Resolves when this Pod has left the election. */
   readonly ended: Promise<void>;
-  cancelLeave: () => void;
-  failure?: Error;
+  /** The error of `run` of the election. */
+  failure: Error | undefined;
+  readonly #server: LeaderServer;
+  readonly #clock: Clock;
+  readonly #leaving = new AbortController();
+  /** Aborts when the first campaign has been won, or the candidacy ends. */
+  readonly #decided = new AbortController();
+  /** Undefined once the outcome of the first campaign is known. */
+  #outcome: Promise<unknown> | undefined;
+  #pendingRequests = 0;
+  #lastRequestAt = 0;
+  #isTermUnreported = false;
+  #cancelLeave: () => void = () => undefined;
+
+  constructor(election: Election, clock: Clock, log: (message: string) => void) {
+    this.#clock = clock;
+    this.#server = new LeaderServer(ELECTION_TIMES, { clock, tell: log });
+    const { signal } = this.#leaving;
+    void this.#server.follow(election, signal);
+    this.ended = election
+      .run((term) => this.#lead(term), { signal })
+      .catch((error: unknown) => {
+        if (!signal.aborted) this.failure = asError(error);
+      })
+      .finally(() => this.leave());
+    const decided = linked([this.#decided.signal, signal]).signal;
+    const otherLeads = untilOtherLeads(election, clock, decided);
+    this.#outcome = unlessAborted(otherLeads, decided).finally(() => (this.#outcome = undefined));
+    // All requests may have been given up by the time that it rejects.
+    this.#outcome.catch(() => undefined);
+  }
+
+  get isLeaving(): boolean {
+    return this.#leaving.signal.aborted;
+  }
+
+  /** @throws LeaseholdError if the outcome cannot be read; the reason of `gone` */
+  async respond(gone: AbortSignal): Promise<Answer> {
+    this.#pendingRequests += 1;
+    this.#cancelLeave();
+    try {
+      if (this.#outcome) await untilOver(this.#outcome, gone);
+      const { status, body: text } = this.#server.answer('GET', '/leader');
+      if (status === 200) this.#isTermUnreported = false;
+      return { status, json: JSON.parse(this.#server.answer('GET', '/').body) as unknown, text };
+    } finally {
+      this.#pendingRequests -= 1;
+      this.#lastRequestAt = this.#clock.now();
+      this.#scheduleLeave();
+    }
+  }
+
+  leave(): void {
+    this.#cancelLeave();
+    this.#leaving.abort();
+  }
+
+  #lead(term: Leadership): Promise<void> {
+    this.#isTermUnreported = true;
+    this.#decided.abort();
+    this.#scheduleLeave();
+    return this.#server.lead(term);
+  }
+
+  #scheduleLeave(): void {
+    this.#cancelLeave();
+    if (this.#pendingRequests > 0 || this.isLeaving) return;
+    const idleMs = this.#isTermUnreported ? UNREPORTED_TERM_MS : UNASKED_MS;
+    const delay = Math.max(0, this.#lastRequestAt + idleMs - this.#clock.now());
+    this.#cancelLeave = this.#clock.schedule(delay, () => this.leave());
+  }
 }
 
 /** Takes part in elections for as long as programs ask who leads. */
 export class Leaders {
   readonly #leasehold: Leasehold;
-  readonly #candidates = new Map<string, Candidate>();
+  readonly #elections: Elections;
+  readonly #log: (message: string) => void;
+  readonly #candidacies = new Map<string, Candidacy>();
   #isClosing = false;
 
-  constructor(leasehold: Leasehold) {
+  constructor(leasehold: Leasehold, elections: Elections, log: (message: string) => void) {
     this.#leasehold = leasehold;
+    this.#elections = elections;
+    this.#log = log;
   }
 
   /**
-   * Who answers for this election.
+   * Responds whether this Pod leads. A new candidacy first waits for the outcome of its campaign.
    *
+   * @param gone - aborts when the connection is lost
    * @throws LeaseholdError as `run` of an election, in answer to the first request after it
    */
-  of(name: string): LeaderServer {
-    const candidate = this.#candidates.get(name) ?? this.#stand(name);
-    if (candidate.failure !== undefined) {
-      this.#candidates.delete(name);
-      throw candidate.failure;
-    }
-    candidate.cancelLeave();
-    candidate.cancelLeave = this.#leasehold.clock.schedule(UNASKED_MS, () =>
-      candidate.leaving.abort(),
-    );
-    return candidate.server;
+  async respond(name: string, gone: AbortSignal): Promise<Answer> {
+    const previous = this.#candidacies.get(name);
+    if (previous?.isLeaving && !this.#isClosing) await untilOver(previous.ended, gone);
+    const candidacy = this.#candidacies.get(name) ?? this.#stand(name);
+    const answer = await candidacy.respond(gone);
+    if (candidacy.failure === undefined) return answer;
+    if (this.#candidacies.get(name) === candidacy) this.#candidacies.delete(name);
+    throw candidacy.failure;
   }
 
   /** Leaves all elections. Resolves when no program relies on an answer any more. */
   async close(): Promise<void> {
     this.#isClosing = true;
-    const all = [...this.#candidates.values()];
-    for (const { leaving } of all) leaving.abort();
+    const all = [...this.#candidacies.values()];
+    for (const candidacy of all) candidacy.leave();
     await Promise.all(all.map(({ ended }) => ended));
   }
 
-  #stand(name: string): Candidate {
+  #stand(name: string): Candidacy {
     if (this.#isClosing) throw new LeaseholdError('CLOSED', 'the sidecar ends');
     // A failure stays until a program asks again, which may never happen.
-    const standing = [...this.#candidates.values()].filter(({ failure }) => !failure);
+    const standing = [...this.#candidacies.values()].filter(({ failure }) => !failure);
     if (standing.length >= MOST_ELECTIONS) {
       const message = `the sidecar takes part in ${String(MOST_ELECTIONS)} elections, which is the limit`;
       throw new LeaseholdError('SERVER_LIMIT', message);
     }
     const election = this.#leasehold.election(name);
-    const tell = (text: string): void => say(`election ${name}: ${text}`);
-    const server = new LeaderServer(ANSWER_COUNTS_MS, { clock: this.#leasehold.clock, tell });
-    const leaving = new AbortController();
-    const { signal } = leaving;
-    void server.follow(election, signal);
-    const ended = election.run(server.lead, { signal }).then(
-      () => void this.#candidates.delete(name),
-      (error: unknown) => {
-        if (signal.aborted) this.#candidates.delete(name);
-        else candidate.failure = asError(error);
-      },
-    );
-    const candidate: Candidate = { server, leaving, ended, cancelLeave: () => undefined };
-    this.#candidates.set(name, candidate);
-    return candidate;
+    if (!this.#elections.tryTurn(election.name)) {
+      const message = `a program of this Pod uses /elections for ${name}: use either /elections or /leader`;
+      throw new Refusal(409, message);
+    }
+    const log = (text: string): void => this.#log(`election ${name}: ${text}`);
+    const candidacy = new Candidacy(election, this.#leasehold.clock, log);
+    this.#candidacies.set(name, candidacy);
+    void candidacy.ended.then(() => {
+      if (!candidacy.failure) this.#candidacies.delete(name);
+      this.#elections.endTurn(election.name);
+    });
+    return candidacy;
   }
 }

@@ -33,6 +33,11 @@ const STATUS_OF_ERROR: Readonly<Record<LeaseholdErrorCode, number>> = {
   SERVER_LIMIT: 429,
 };
 
+const CODE_OF_STATUS: Readonly<Record<number, LeaseholdErrorCode>> = {
+  403: 'FORBIDDEN',
+  421: 'CONFIGURATION',
+};
+
 type Headers = Readonly<Record<string, string>>;
 
 /** An error with a status of its own. */
@@ -41,7 +46,7 @@ export class Refusal extends LeaseholdError {
   readonly headers: Headers;
 
   constructor(status: number, message: string, headers: Headers = {}) {
-    super(status === 403 ? 'FORBIDDEN' : 'INVALID_ARGUMENT', message);
+    super(CODE_OF_STATUS[status] ?? 'INVALID_ARGUMENT', message);
     this.status = status;
     this.headers = headers;
   }

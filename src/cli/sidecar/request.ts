@@ -19,6 +19,7 @@ interface Schema {
 interface Parameter {
   readonly name: string;
   readonly in: 'path' | 'query';
+  readonly required?: boolean | undefined;
   readonly schema: Schema;
   /** That of its schema. */
   readonly pattern: RegExp;
@@ -33,7 +34,7 @@ interface Reference {
   readonly $ref: string;
 }
 
-interface RawParameter extends Pick<Parameter, 'name' | 'in'> {
+interface RawParameter extends Pick<Parameter, 'name' | 'in' | 'required'> {
   /** A text of JSON has the schema of its content. */
   readonly schema: Reference | { readonly contentSchema: Reference };
 }
@@ -64,11 +65,12 @@ export const ROUTES = Object.entries(RAW_PATHS).map(
 );
 
 function parameterAt(reference: Reference): Parameter {
-  const { name, in: place, schema } = at(reference) as RawParameter;
+  const { name, in: place, required, schema } = at(reference) as RawParameter;
   const found = 'contentSchema' in schema ? schema.contentSchema : schema;
   // Beside a reference there may be a default.
   const described = { ...(at(found) as Schema), ...found };
-  return { name, in: place, schema: described, pattern: new RegExp(described.pattern ?? '') };
+  const pattern = new RegExp(described.pattern ?? '');
+  return { name, in: place, required, schema: described, pattern };
 }
 
 /** What a reference such as `#/components/schemas/Id` names. */
@@ -79,6 +81,8 @@ function at({ $ref }: Reference): unknown {
 
 /** A request that agrees with the description. */
 export interface Call {
+  /** Its path in the description, such as `/locks/{name}`. */
+  readonly template: string;
   /** Its `operationId`. */
   readonly operation: string;
   /** By their names; undefined if they are missing and have no default. */
@@ -93,7 +97,7 @@ export interface Call {
  */
 export function readRequest(method: string, url: string, body: string): Call {
   const end = url.includes('?') ? url.indexOf('?') : url.length;
-  const { operation, inPath } = operationOf(method, url.slice(0, end));
+  const { template, operation, inPath } = operationOf(method, url.slice(0, end));
   const fields = [...new URLSearchParams(url.slice(end + 1)), ...fieldsOf(body)];
   refuseUnknown(fields, operation);
   const values: Record<string, unknown> = {};
@@ -104,10 +108,13 @@ export function readRequest(method: string, url: string, body: string): Call {
       continue;
     }
     const given = fields.filter(([key]) => key === name).map(([, one]) => checked(parameter, one));
+    if (given.length === 0 && parameter.required) {
+      throw invalid(`${name} is missing: give ${schema.description}`);
+    }
     if (given.length > 1) refuseDifferent(name, given);
     values[name] = given.length === 0 ? schema.default : given[0];
   }
-  return { operation: operation.id, values };
+  return { template, operation: operation.id, values };
 }
 
 function refuseDifferent(name: string, given: readonly unknown[]): void {
@@ -117,6 +124,7 @@ function refuseDifferent(name: string, given: readonly unknown[]): void {
 }
 
 interface Found {
+  readonly template: string;
   readonly operation: Operation;
   /** The parameters in the path, percent-encoded. */
   readonly inPath: Readonly<Record<string, string>>;
@@ -127,7 +135,7 @@ function operationOf(method: string, path: string): Found {
     const found = pattern.exec(path);
     if (!found) continue;
     const operation = operations[method === 'HEAD' ? 'get' : method.toLowerCase()];
-    if (operation) return { operation, inPath: found.groups ?? {} };
+    if (operation) return { template, operation, inPath: found.groups ?? {} };
     const allow = Object.keys(operations).join(', ').toUpperCase();
     throw new Refusal(405, `${template} takes ${allow}, not ${method}`, { allow });
   }

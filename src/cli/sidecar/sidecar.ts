@@ -1,65 +1,94 @@
 import { randomUUID } from 'node:crypto';
 import openapi from '../../../docs/openapi.json' with { type: 'json' };
 import { meantSeconds, milliseconds, type Duration } from '../../base/duration.ts';
-import { LeaseholdError, invalid } from '../../base/errors.ts';
-import type { Held, Leasehold, Lock, Metadata, Semaphore } from '../../index.ts';
+import { invalid } from '../../base/errors.ts';
+import type { Leasehold, Status } from '../../index.ts';
+import { say } from '../stderr.ts';
 import type { Claim, Wish } from './claim.ts';
 import { Claims } from './claims.ts';
+import { electionOf, Elections, type CampaignRequest } from './elections.ts';
 import type { Answer, Request } from './http-server.ts';
+import { jobOf, Jobs, type RunRequest } from './jobs.ts';
 import { Leaders } from './leaders.ts';
+import { lockOf, Locks, type LockAddress, type LockRequest } from './locks.ts';
 import type { Call } from './request.ts';
 
 /** With a shorter hold, a program could not renew it in time. */
 const SHORTEST_HOLD_MS = 1_000;
 
-interface Place {
+/** Parameters of all operations that start a claim. */
+interface Wanted {
   readonly name: string;
-  /** Undefined for locks in Leases. */
-  readonly service?: string;
-}
-
-/** Parameters of `acquire`. */
-interface Wanted extends Place {
   readonly id?: string;
-  readonly wait: Duration;
   readonly hold: Duration;
-  readonly metadata?: Metadata;
-  readonly mode?: 'read' | 'write';
-  readonly permits?: number;
 }
 
-/** Parameters of `look`, `renew` and `release`. */
-interface Named extends Place {
+/** Parameters of all operations on a claim. */
+interface Named extends LockAddress {
   readonly id: string;
 }
 
-/** Holds locks for programs that ask for them over HTTP. */
+/** Parameters of `finishRun`. */
+interface Finished extends Named {
+  readonly outcome?: 'done' | 'failed';
+  readonly error?: string;
+}
+
+/** Holds locks, terms and runs of jobs for programs that ask for them over HTTP. */
 export class Sidecar {
   readonly #leasehold: Leasehold;
   readonly #claims: Claims;
+  readonly #locks: Locks;
+  readonly #elections: Elections;
+  readonly #jobs: Jobs;
   readonly #leaders: Leaders;
 
-  constructor(leasehold: Leasehold) {
+  constructor(leasehold: Leasehold, log: (message: string) => void = say) {
     this.#leasehold = leasehold;
-    this.#claims = new Claims(leasehold.clock);
-    this.#leaders = new Leaders(leasehold);
+    this.#claims = new Claims(leasehold.clock, log);
+    this.#locks = new Locks(leasehold);
+    this.#elections = new Elections(leasehold);
+    this.#jobs = new Jobs(leasehold, log);
+    this.#leaders = new Leaders(leasehold, this.#elections, log);
   }
 
   /** Carries out what `docs/openapi.json` describes. */
-  handle({ operation, values }: Call, request: Request): Answer | Promise<Answer> {
+  handle(call: Call, request: Request): Answer | Promise<Answer> {
+    const { operation, values } = call;
+    const address = values as LockAddress;
     switch (operation.replace(/OnServer$/, '')) {
       case 'acquire':
-        return this.#acquire(values as Wanted, request);
+        return this.#acquire(this.#locks.wish(values as LockRequest), values as Wanted, request);
+      case 'campaign':
+        return this.#acquire(
+          this.#elections.wish(values as CampaignRequest),
+          values as Wanted,
+          request,
+        );
+      case 'startRun':
+        return this.#acquire(this.#jobs.wish(values as RunRequest), values as Wanted, request);
       case 'renew':
-        return this.#renew(values as Named & { hold?: Duration }, request);
+      case 'renewTerm':
+      case 'renewRun':
+        return this.#renew(subjectOf(call), values as Named & { hold?: Duration }, request);
       case 'look':
-        return this.#look(values as Named & { wait: Duration }, request);
+      case 'getTerm':
+      case 'getRun':
+        return this.#look(subjectOf(call), values as Named & { wait: Duration }, request);
       case 'release':
-        return this.#release(values as Named);
+      case 'resign':
+      case 'finishRun':
+        return this.#release(subjectOf(call), values as Finished);
+      case 'requestRelease':
+        return this.#requestRelease(address);
       case 'status':
-        return this.#status(values as Place);
+        return this.#locks.lock(address).status().then(statusResponse);
+      case 'electionStatus':
+        return this.#leasehold.election(address.name).status().then(statusResponse);
+      case 'jobStatus':
+        return this.#jobs.status(address.name).then(statusResponse);
       case 'leader':
-        return this.#leader(values as Place);
+        return this.#leaders.respond(address.name, request.gone);
       case 'health':
         return { status: 200, text: 'ok\n' };
       case 'description':
@@ -74,89 +103,70 @@ export class Sidecar {
     await Promise.all([this.#claims.close(), this.#leaders.close()]);
   }
 
-  async #acquire(wanted: Wanted, request: Request): Promise<Answer> {
-    const { id = randomUUID(), hold } = wanted;
-    const wish = this.#wish(wanted);
+  async #acquire(wish: Wish, wanted: Wanted, request: Request): Promise<Answer> {
+    const { id = randomUUID(), name, hold } = wanted;
     const claim = await this.#claims.acquire(id, wish, holdOf(hold), request.gone);
-    return this.#held(claim, { ...wanted, id }, request);
+    return this.#held(claim, { id, name }, request);
   }
 
-  #renew(named: Named & { hold?: Duration }, request: Request): Answer {
-    const claim = this.#claims.get(named.id, lockOf(named));
+  #renew(subject: string, named: Named & { hold?: Duration }, request: Request): Answer {
+    const claim = this.#claims.get(named.id, subject);
     claim.renew(named.hold === undefined ? undefined : holdOf(named.hold));
     return this.#held(claim, named, request);
   }
 
-  async #look(named: Named & { wait: Duration }, request: Request): Promise<Answer> {
-    const claim = this.#claims.get(named.id, lockOf(named));
+  async #look(
+    subject: string,
+    named: Named & { wait: Duration },
+    request: Request,
+  ): Promise<Answer> {
+    const claim = this.#claims.get(named.id, subject);
     const wait = milliseconds(named.wait, 'wait');
     if (wait > 0) await claim.news(wait, request.gone);
     return this.#held(claim, named, request);
   }
 
-  async #release(named: Named): Promise<Answer> {
-    const { id, name } = named;
-    await this.#claims.release(id, lockOf(named));
+  async #release(subject: string, { id, name, outcome, error }: Finished): Promise<Answer> {
+    if (error !== undefined && outcome !== 'failed') throw invalid('error needs outcome=failed');
+    const failure =
+      outcome === 'failed' ? new Error(error ?? 'the program has reported a failure') : undefined;
+    await this.#claims.release(id, subject, failure);
     return { status: 200, json: { id, name }, text: '' };
   }
 
-  async #status(place: Place): Promise<Answer> {
-    const status = await this.#locksOf(place).lock(place.name).status();
-    return { status: 200, json: status, text: `${status.state}\n` };
-  }
-
-  #leader({ name }: Place): Answer {
-    const leaders = this.#leaders.of(name);
-    const { status, body: text } = leaders.answer('GET', '/leader');
-    return { status, json: JSON.parse(leaders.answer('GET', '/').body) as unknown, text };
+  async #requestRelease(address: LockAddress & { readonly reason?: string }): Promise<Answer> {
+    const { name, reason } = address;
+    const holders = await this.#locks.lock(address).requestRelease(reason ? { reason } : {});
+    return { status: 200, json: { name, holders }, text: `${String(holders)}\n` };
   }
 
   #held(claim: Claim, { id, name }: Named, { arrivedAt }: Request): Answer {
     // Read before the promise is made, as the sidecar may be stopped between the two.
     const waited = seconds(this.#leasehold.clock.now() - arrivedAt);
     const promised = claim.promise();
-    const { releaseRequested } = promised;
+    const { releaseRequested, run } = promised;
     const [fence, heldFor] = [String(promised.fence), seconds(promised.heldFor)];
     const headers = {
       'leasehold-id': id,
       'leasehold-fence': fence,
       'leasehold-held-for': String(heldFor),
       'leasehold-waited': String(waited),
+      ...(run && { 'leasehold-tick': run.tick, 'leasehold-try-number': String(run.tryNumber) }),
     };
-    const json = { id, name, fence, heldFor, waited, releaseRequested };
+    const json = { id, name, fence, heldFor, waited, releaseRequested, ...run };
     return { status: 200, headers, json, text: `${fence}\n` };
-  }
-
-  #locksOf({ service }: Place): Pick<Leasehold, 'lock' | 'readWriteLock' | 'semaphore'> {
-    return service === undefined ? this.#leasehold : this.#leasehold.server(service);
-  }
-
-  #wish(wanted: Wanted): Wish {
-    const { name, mode, permits, metadata } = wanted;
-    const timeout = milliseconds(wanted.wait, 'wait');
-    if (mode && permits !== undefined) {
-      throw invalid('give mode or permits, not both');
-    }
-    const locks = this.#locksOf(wanted);
-    const lock: Lock | Semaphore =
-      permits === undefined
-        ? locks.readWriteLock(name)[mode ?? 'write']
-        : locks.semaphore(name, { permits });
-    const acquire = async (signal: AbortSignal): Promise<Held> => {
-      const options = { signal, ...(metadata && { metadata }) };
-      if (timeout > 0) return lock.acquire({ ...options, timeout });
-      const held = await lock.tryAcquire(options);
-      if (held) return held;
-      throw new LeaseholdError('TIMEOUT', `somebody else holds ${lockOf(wanted)}`);
-    };
-    const asked = permits === undefined ? (mode ?? 'write') : `${String(permits)} permits`;
-    return { lock: lockOf(wanted), mode: asked, acquire };
   }
 }
 
-/** For people, and to compare: the name of a lock can be any text, but that of a service has no spaces. */
-function lockOf({ name, service }: Place): string {
-  return service === undefined ? `lock ${name}` : `served lock ${name} of ${service}`;
+/** The lock, election or job of a request, as {@link Wish.lock} names it. */
+function subjectOf({ template, values }: Call): string {
+  const address = values as LockAddress;
+  if (template.startsWith('/elections/')) return electionOf(address.name);
+  return template.startsWith('/jobs/') ? jobOf(address.name) : lockOf(address);
+}
+
+function statusResponse(status: Status): Answer {
+  return { status: 200, json: status, text: `${status.state}\n` };
 }
 
 function holdOf(hold: Duration): number {

@@ -1,0 +1,62 @@
+import type { Command } from 'commander';
+import { invalid, textOf } from '../../base/errors.ts';
+import { Failure } from '../exit-code-of.ts';
+import { EXIT } from '../exit-codes.ts';
+import { POD_UID_HEADER, requestLocally } from '../http.ts';
+import { sidecarPort } from '../port-of.ts';
+
+const TIMEOUT_MS = 10_000;
+
+const MANUAL = `
+Use it as the startup probe of 'leasehold sidecar' or 'leasehold elect --http'.
+Pods with hostNetwork share localhost, so the listener at the port may belong to
+another Pod. All three commands read their Pod from the environment:
+
+  LEASEHOLD_POD_UID  metadata.uid. Programs put /pods/UID before each path, and
+                     the sidecar of any other Pod responds with 421.
+  LEASEHOLD_POD_IP   status.podIP and status.hostIP. If they are equal, as with
+  LEASEHOLD_HOST_IP  hostNetwork, requests without /pods/UID get 421, too.
+
+Examples
+  leasehold probe
+  leasehold probe --port 4040
+
+Exit code: 0, or
+  1      nothing listens at the port, or not the sidecar of this Pod
+  64     wrong usage, or LEASEHOLD_POD_UID is not set`;
+
+export function addProbeCommand(program: Command): void {
+  program
+    .command('probe')
+    .summary("check that this Pod's own sidecar serves")
+    .description('Checks that the sidecar at localhost serves, and belongs to this Pod.')
+    .usage('[options]')
+    .option('--port <number>', 'port at localhost (default: LEASEHOLD_SIDECAR_PORT, or 7117)')
+    .addHelpText('after', MANUAL)
+    .action((flags: { readonly port?: string }) => probe(sidecarPort(flags.port, process.env)));
+}
+
+async function probe(port: number): Promise<void> {
+  const uid = process.env.LEASEHOLD_POD_UID;
+  if (!uid) throw invalid("LEASEHOLD_POD_UID is not set: set it to the Pod's metadata.uid");
+  const path = `/pods/${encodeURIComponent(uid)}/healthz`;
+  const { statusCode, headers } = await requestLocally(
+    { host: '127.0.0.1', port, path },
+    TIMEOUT_MS,
+  ).catch((error: unknown) => {
+    throw new Failure(
+      EXIT.unhealthy,
+      `no sidecar responds at port ${String(port)}: ${textOf(error)}`,
+    );
+  });
+  const owner = headers[POD_UID_HEADER];
+  if (statusCode === 200 && owner === uid) return;
+  const listener =
+    owner === undefined || owner === uid
+      ? `a listener that responds with ${String(statusCode)}`
+      : `the sidecar of Pod ${String(owner)}`;
+  throw new Failure(
+    EXIT.unhealthy,
+    `port ${String(port)} belongs to ${listener}, not to the sidecar of this Pod (${uid}): with hostNetwork, give each Pod of a node its own port`,
+  );
+}
