@@ -28,7 +28,7 @@ async function startPod(stage: Stage, name: string): Promise<Pod> {
   const sidecar = await stage.worker(`${name}-sidecar`, {
     program: new URL('../../src/cli/main.ts', import.meta.url),
     words: ['elect', 'reports', '--http', '127.0.0.1:0'],
-    environment: { POD_NAME: name },
+    environment: { POD_NAME: name, LEASEHOLD_POD_UID: name },
     logsErrors: true,
     onLine: (line) => say(`${name} sidecar: ${line.replace(/^leasehold: /, '')}`),
   });
@@ -36,7 +36,7 @@ async function startPod(stage: Stage, name: string): Promise<Pod> {
   const program = await stage.worker(name, {
     interpreter: ['python3'],
     program: new URL('main.py', import.meta.url),
-    environment: { LEADER_URL: `http://127.0.0.1:${port}/leader` },
+    environment: { LEADER_URL: `http://127.0.0.1:${port}/pods/${name}/leader` },
     onLine: (line) => say(`${name} program: ${line}`),
   });
   return { name, sidecar, program };

@@ -138,7 +138,16 @@ test('without a command it tells other programs who leads, and resigns when it i
 
 test('beside a command it answers, too', async () => {
   const words = ['elect', 'beside', '--identity', 'me', '--http', '127.0.0.1:0'];
-  const program = fixture().start(...words, '--', 'sh', '-c', `${SHOW}; read line; exit 6`);
+  // It resigns only when its last response has expired: after 1 s with these durations.
+  const times = ['--lease-duration', '61s', '--renew-deadline', '60s'];
+  const program = fixture().start(
+    ...words,
+    ...times,
+    '--',
+    'sh',
+    '-c',
+    `${SHOW}; read line; exit 6`,
+  );
   await program.printed(/pid/);
   const [, port = ''] = await program.said(/at port (\d+)\n/);
   expect(await ask(port, '/leader')).toEqual({ status: 200, body: 'leads\n' });

@@ -1,11 +1,11 @@
 import { once } from 'node:events';
-import { request, type IncomingMessage, type OutgoingHttpHeaders } from 'node:http';
-import { connect as connectTo } from 'node:net';
+import { createServer, request, type IncomingMessage, type OutgoingHttpHeaders } from 'node:http';
+import { connect as connectTo, type AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { readPage } from '../cli/docs-tables.ts';
 import { useSharedFixture } from '../cli/fixture.ts';
-import { eventually, type Program } from '../cli/program.ts';
+import { eventually, Program } from '../cli/program.ts';
 import { client, type Client } from './world.ts';
 
 const fixture = useSharedFixture();
@@ -103,14 +103,70 @@ test('a program that gives up leaves the queue', async () => {
 });
 
 test('tells who leads, and stands for the election itself', async () => {
-  const answer = await eventually('a leader', async () => {
-    const told = await ask('GET /leader/reports');
-    return told.status === 200 ? told : undefined;
-  });
+  const answer = await ask('GET /leader/reports');
+  expect(answer.status).toBe(200);
   expect(answer.json.name).not.toBe('');
   const asText = await ask('GET /leader/reports', { headers: { accept: 'text/plain' } });
   expect(asText.text).toBe('leads\n');
   expect((await fixture().mustLease('reports')).spec?.holderIdentity).toBeTruthy();
+});
+
+test('a program runs a tick that a Node client then skips', async () => {
+  const started = await ask('POST /jobs/yearly?id=run&cron=0+0+1+1+*&atMost=10m&hold=4m');
+  expect(started).toMatchObject({
+    status: 200,
+    headers: { 'leasehold-tick': started.json.tick, 'leasehold-try-number': '1' },
+  });
+  expect(await ask('DELETE /jobs/yearly/run')).toMatchObject({ status: 200 });
+  const job = node.leasehold.job('yearly', { cron: '0 0 1 1 *', atMost: '10m' });
+  expect(await job.tryRun(() => 'ran')).toBeUndefined();
+});
+
+test('atLeast outlasts the release', async () => {
+  const take = 'POST /locks/once?wait=0&atLeast=1h';
+  const { json } = await ask(take);
+  expect(await ask(`DELETE /locks/once/${String(json.id)}`)).toMatchObject({ status: 200 });
+  expect(await ask(take)).toMatchObject({ status: 423 });
+});
+
+describe('Pods that share localhost', () => {
+  const probe = (uid: string, port: string) =>
+    Program.start(['probe'], { LEASEHOLD_POD_UID: uid, LEASEHOLD_SIDECAR_PORT: port }).finished;
+
+  test.each([
+    ['sidecar', '--port', '0'],
+    ['elect', 'probed', '--http', '127.0.0.1:0'],
+  ])('the probe passes only on its own %s', async (...words) => {
+    const { namespace, environment } = fixture();
+    const program = Program.start([...words, '-n', namespace], {
+      ...environment,
+      LEASEHOLD_POD_UID: 'own',
+    });
+    const [, port = ''] = await program.said(/(?:127\.0\.0\.1:|at port )(\d+)\n/);
+    const [own, other] = await Promise.all([probe('own', port), probe('other', port)]);
+    expect(own).toMatchObject({ code: 0, errors: '' });
+    expect(other.code).toBe(1);
+    expect(other.errors).toContain('belongs to the sidecar of Pod own');
+    await program.end();
+  });
+
+  test('the probe fails on another program that responds with 200', async () => {
+    await using server = createServer((_, response) => void response.end('ok')).listen(
+      0,
+      '127.0.0.1',
+    );
+    await once(server, 'listening');
+    const { port } = server.address() as AddressInfo;
+    expect(await probe('own', String(port))).toMatchObject({ code: 1 });
+  });
+
+  test('a sidecar grants no lock to an unknown program after one for another namespace wanted its port', async () => {
+    const to = await start();
+    const words = ['sidecar', '--port', to.port, '-n', 'default'];
+    expect(await Program.start(words, fixture().environment).finished).toMatchObject({ code: 71 });
+    expect(await ask('POST /locks/stranger', { to })).toMatchObject({ status: 421 });
+    await to.program.end();
+  });
 });
 
 test('describes itself', async () => {
