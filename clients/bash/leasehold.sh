@@ -11,7 +11,79 @@
 # If the lock is lost, the command and its children get SIGTERM, and SIGKILL before others can get the
 # lock. The exit code is that of the command, or as with `leasehold exec`: 64 wrong usage, 69 no sidecar,
 # 70 it refuses, 76 others held the lock during the whole wait, 79 the lock was lost.
-leasehold_run() (
+#
+# The lock is released only when no child of the command runs any more. Children that outlive the
+# command get SIGTERM after one second, and SIGKILL after two.
+#
+# SIGHUP, SIGINT and SIGTERM to the calling script go to the command. After the release, the script
+# receives the signal too: its own trap runs, or it ends.
+leasehold_run() {
+  if [[ $- == *i* && $BASH_SUBSHELL == 0 ]]; then
+    # An interactive shell sends the signals of its terminal to the foreground job itself.
+    (_leasehold_call "$@")
+  else
+    _leasehold_call "$@"
+  fi
+}
+
+# Runs in the caller's shell, to trap its signals. Bash defers traps while it waits for a foreground
+# command, and a background job would overwrite the caller's $!. So the work is done at the start of a
+# pipeline, while this shell reads at the end of it.
+_leasehold_call() {
+  local lh_signal lh_received='' lh_pending='' lh_traps lh_options lh_stdout lh_code
+  trap - KILL # Until a subshell changes a trap, `trap -p` lists the inactive traps of its parent.
+  lh_traps=$(trap -p HUP INT TERM)
+  lh_options=$(shopt -p lastpipe || true)
+  if [[ $- == *e* ]]; then lh_options+='; set -e'; fi
+  if [[ $- == *m* ]]; then lh_options+='; set -m'; fi
+  for lh_signal in HUP INT TERM; do
+    if [[ $(trap -p "$lh_signal") == "trap -- '' "* ]]; then continue; fi
+    # shellcheck disable=SC2064 # The name of the signal is expanded now.
+    trap "lh_received=$lh_signal lh_pending=$lh_signal" "$lh_signal"
+  done
+  set +em
+  shopt -s lastpipe
+  exec {lh_stdout}>&1
+  {
+    exec {lh_report}>&1 >&"$lh_stdout" {lh_stdout}>&-
+    eval "$lh_options"
+    set +m
+    _leasehold_supervise "$@"
+  } | _leasehold_relay
+  lh_code=${PIPESTATUS[0]}
+  exec {lh_stdout}>&-
+  trap - HUP INT TERM
+  eval "$lh_traps"
+  eval "$lh_options"
+  if [[ -n $lh_received ]]; then
+    kill -s "$lh_received" "$BASHPID"
+    # The kernel does not let a signal without a handler end process 1 of a container.
+    if [[ $BASHPID == 1 && -z $(trap -p "$lh_received") ]]; then exit "$((128 + $(kill -l "$lh_received")))"; fi
+  fi
+  return "$lh_code"
+}
+
+# Sends trapped signals to the supervisor until it ends. It reports its process id, and then "running".
+_leasehold_relay() {
+  local supervisor is_running='' text signal
+  # A status above 128 is a timeout or a signal.
+  until IFS='' read -r supervisor; do (($? > 128)) || return 0; done
+  while true; do
+    text=''
+    IFS='' read -r -t 0.1 text || (($? > 128)) || return 0
+    if [[ -n $text ]]; then is_running=1; fi
+    kill -0 "$supervisor" 2>/dev/null || return 0
+    if [[ -z $lh_pending ]]; then continue; fi
+    signal=$lh_pending lh_pending=''
+    # SIGINT would not interrupt a shell that waits for curl.
+    if [[ -z $is_running ]]; then signal=TERM; fi
+    kill -s "$signal" "$supervisor" 2>/dev/null || true
+  done
+}
+
+# Acquires the lock, runs the command and releases the lock. It ends its shell.
+_leasehold_supervise() {
+  echo "$BASHPID" >&"$lh_report"
   # The command gets the environment, so these variables have names of their own.
   lh_wait=30s lh_query='' lh_fence=0 lh_runs=0
   while [[ $# -gt 1 && $1 == --?* ]]; do
@@ -32,7 +104,7 @@ leasehold_run() (
   shift
 
   # This may fail: a lock that nobody renews expires. A command that outlives this shell keeps the lock.
-  trap '((lh_runs)) || _leasehold_insist DELETE "$lh_lock/$lh_id" "$((lh_fence ? 300 : 0))"' EXIT
+  trap 'trap "" HUP INT TERM; ((lh_runs)) || _leasehold_insist DELETE "$lh_lock/$lh_id" "$((lh_fence ? 300 : 0))"' EXIT
   _leasehold_insist POST "$lh_lock?id=$lh_id$lh_query" "$lh_wait"
   if [[ $lh_status != 200 ]]; then
     echo "leasehold_run: $lh_message" >&2
@@ -41,43 +113,145 @@ leasehold_run() (
 
   # In the background, a command that reads from the terminal would be stopped.
   if [[ -t 0 ]]; then exec </dev/null; fi
+  lh_group='' lh_early='' lh_last_signal='' lh_last_signal_at=0 lh_mark=LEASEHOLD_UNDER_$lh_id=1
+  trap '_leasehold_forward HUP' HUP
+  trap '_leasehold_forward INT' INT
+  trap '_leasehold_forward TERM' TERM
+  echo running >&"$lh_report" || exit 70 # The caller was killed during the wait.
   lh_runs=1
   set -m # Each gets a process group of its own, to end it with its children.
-  LEASEHOLD_FENCE=$lh_fence "$@" <&0 &
+  (
+    exec {lh_report}>&-
+    export LEASEHOLD_FENCE=$lh_fence "${lh_mark?}"
+    if [[ $(type -t -- "$1") == file ]]; then exec -- "$@"; else "$@"; fi
+  ) <&0 &
   command=$!
   _leasehold_renew "$command" "$lh_lock/$lh_id" </dev/null >/dev/null 2>&1 &
   renewal=$!
   set +m
-  trap 'kill -HUP -- "-$command"' HUP
-  trap 'kill -INT -- "-$command"' INT
-  trap 'kill -TERM -- "-$command"' TERM
+  lh_group=$command
+  if [[ -n $lh_early ]]; then _leasehold_forward "$lh_early"; fi
   while kill -0 "$command" 2>/dev/null; do
     wait -n || true # until one of them ends, or a signal comes
-    kill -0 "$renewal" 2>/dev/null || kill -KILL -- "-$command" 2>/dev/null || true
+    kill -0 "$renewal" 2>/dev/null || _leasehold_kill KILL "$command"
   done
-  code=0 outcome=0 lh_runs=0
+  code=0 outcome=0
   wait "$command" || code=$?
-  kill -- "-$renewal" 2>/dev/null || true
-  wait "$renewal" || outcome=$?
+  _leasehold_end_children "$command" "$renewal"
+  lh_runs=0
+  trap '' HUP INT TERM
+  {
+    kill -USR1 -- "-$renewal" || true
+    wait "$renewal" || outcome=$?
+  } 2>/dev/null
   if [[ $outcome == 79 ]]; then
-    kill -KILL -- "-$command" 2>/dev/null || true # its children
     echo 'leasehold_run: the lock was lost, so the command was ended' >&2
     exit 79
   fi
   exit "$code"
-)
+}
+
+# A signal to the whole process group, such as Ctrl-C, arrives twice: directly, and from the caller.
+# Many programs skip their cleanup on a second signal, so a repetition within a second is dropped.
+_leasehold_forward() {
+  local lh_now
+  if [[ -z $lh_group ]]; then
+    lh_early=$1
+    return 0
+  fi
+  _leasehold_now
+  if [[ $1 == "$lh_last_signal" ]] && ((lh_now - lh_last_signal_at < 100)); then return 0; fi
+  lh_last_signal=$1 lh_last_signal_at=$lh_now
+  kill -s "$1" -- "-$lh_group" 2>/dev/null || true
+}
+
+# Returns when no process of the command with process group $1 runs. Process $2 renews the lock meanwhile.
+_leasehold_end_children() {
+  local deadline signal=''
+  _leasehold_now
+  deadline=$((lh_now + 100))
+  while _leasehold_is_running "$1"; do
+    _leasehold_now
+    if ! kill -0 "$2" 2>/dev/null || [[ -n $signal && $lh_now -ge $deadline ]]; then
+      _leasehold_kill KILL "$1"
+    elif ((lh_now >= deadline)); then
+      signal=TERM deadline=$((lh_now + 100))
+      _leasehold_kill TERM "$1"
+    fi
+    sleep 0.05 || true
+  done
+  if [[ -n $signal ]]; then
+    echo 'leasehold_run: ended what the command had left running, before releasing the lock' >&2
+  fi
+}
+
+# Sends signal $1 to all processes of the command with process group $2.
+_leasehold_kill() {
+  local group IFS=$'\n'
+  {
+    # A stopped process handles SIGTERM only after SIGCONT.
+    kill -s "$1" -- "-$2" && kill -CONT -- "-$2" || true
+    for group in $(_leasehold_groups "$2"); do
+      if [[ $group != "$2" ]]; then kill -s "$1" -- "-$group" && kill -CONT -- "-$group" || true; fi
+    done
+  } 2>/dev/null
+}
+
+_leasehold_is_running() {
+  local stat=''
+  IFS='' read -r -d '' stat 2>/dev/null <"/proc/$1/stat" || true
+  if [[ ${stat##*) } == [!ZX]* ]]; then return 0; fi
+  # One scan can miss a process that forks and ends meanwhile. A second scan finds its child.
+  [[ -n $(_leasehold_groups "$1") || -n $(_leasehold_groups "$1") ]]
+}
+
+# Prints the process groups in which the command still runs: its own group $1, and those that programs
+# such as `timeout` have created in this session, which are recognized by an inherited variable.
+# Zombies do not count, because nobody may ever reap them in a container. Call it in a subshell.
+_leasehold_groups() {
+  local LC_ALL=C IFS=' ' own_session path stat variable
+  local -a fields
+  local -A found=()
+  set +ef
+  trap '' HUP INT TERM # An interrupted scan would look like the end of the command.
+  exec 2>/dev/null
+  if ! read -r stat </proc/self/stat; then
+    if kill -0 -- "-$1"; then echo "$1"; fi
+    return 0
+  fi
+  # shellcheck disable=SC2206 # State, parent, group and session follow the name, as plain words.
+  fields=(${stat##*) })
+  own_session=${fields[3]}
+  for path in /proc/[0-9]*; do
+    stat=''
+    read -r -d '' stat <"$path/stat"
+    # shellcheck disable=SC2206
+    fields=(${stat##*) })
+    if [[ ${fields[3]-} != "$own_session" || ${fields[0]} == [ZX] || -n ${found[${fields[2]}]-} ]]; then continue; fi
+    if [[ ${fields[2]} != "$1" ]]; then
+      variable=''
+      while [[ $variable != "$lh_mark" ]] && read -r -d '' variable; do :; done <"$path/environ"
+      if [[ $variable != "$lh_mark" ]]; then continue; fi
+    fi
+    found[${fields[2]}]=1
+    echo "${fields[2]}"
+  done
+}
 
 # Renews until the command ends. Without a renewal, it ends the command in the last fifth of the time.
 _leasehold_renew() {
   local third left
-  while kill -0 -- "-$1"; do
+  trap '' HUP INT TERM # The command needs the lock while it shuts down. SIGUSR1 ends the renewal.
+  while _leasehold_is_running "$1"; do
     _leasehold_now
     left=$((lh_until - lh_now)) third=$(((lh_until - lh_margin - lh_now) / 3))
     if [[ $lh_status == 410 || $third -le 0 ]]; then
-      trap 'exit 79' TERM # The command may end before the rest of this.
-      kill -TERM -- "-$1"
-      sleep "$(_leasehold_seconds "$((left < lh_margin ? left : lh_margin))")"
-      kill -KILL -- "-$1"
+      trap 'exit 79' USR1 # The command may end before the rest of this.
+      left=$((lh_now + (left < lh_margin ? left : lh_margin)))
+      _leasehold_kill TERM "$1"
+      _leasehold_now
+      sleep "$(_leasehold_seconds "$((left - lh_now))")" || true
+      _leasehold_kill KILL "$1"
       exit 79
     fi
     sleep "$(_leasehold_seconds "$third")"
