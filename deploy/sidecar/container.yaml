@@ -1,28 +1,49 @@
+# Written by `npm run chart` from deploy/sidecar/opt-in/container.yaml.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: any
+  labels:
+    leasehold.dev/sidecar: 'true'
 spec:
   template:
     spec:
       initContainers:
         - name: leasehold
           image: leasehold
-          args: [sidecar]
-          # Makes it a sidecar: it starts before the program, and ends after it.
+          args:
+            - sidecar
           restartPolicy: Always
+          env:
+            - name: LEASEHOLD_SIDECAR_PORT
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.annotations['leasehold.dev/sidecar-port']
+            - name: LEASEHOLD_POD_UID
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.uid
           startupProbe:
             exec:
-              command: [node, -e, "fetch('http://127.0.0.1:7117/healthz')"]
+              command:
+                - leasehold
+                - probe
             periodSeconds: 1
             timeoutSeconds: 10
             failureThreshold: 60
           resources:
-            requests: { cpu: 10m, memory: 80Mi }
+            requests:
+              cpu: 10m
+              memory: 80Mi
+            limits:
+              memory: 256Mi
           securityContext:
             runAsNonRoot: true
-            runAsUser: 65532
             allowPrivilegeEscalation: false
-            capabilities: { drop: [ALL] }
+            capabilities:
+              drop:
+                - ALL
             readOnlyRootFilesystem: true
-            seccompProfile: { type: RuntimeDefault }
+            seccompProfile:
+              type: RuntimeDefault
+            runAsUser: 65532

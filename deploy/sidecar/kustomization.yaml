@@ -1,8 +1,17 @@
-# Adds `leasehold sidecar` to the Pods of another kustomization: see docs/sidecar.md.
+# Adds `leasehold sidecar` to all workloads without the label leasehold.dev/sidecar: 'false', and its Role.
+# For the differences to `opt-in`, see docs/sidecar.md.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources:
-  - rbac.yaml
+  - rbac
 patches:
   - path: container.yaml
-    target: { kind: Deployment|StatefulSet|DaemonSet|Job }
+    target:
+      group: apps|batch
+      kind: Deployment|StatefulSet|DaemonSet|Job
+      labelSelector: leasehold.dev/sidecar!=false
+  - path: cronjob.yaml
+    target:
+      group: batch
+      kind: CronJob
+      labelSelector: leasehold.dev/sidecar!=false

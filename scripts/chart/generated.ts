@@ -4,6 +4,7 @@ import { load } from 'js-yaml';
 import { format } from 'prettier';
 import { withDescriptions, withValues } from './explained.ts';
 import { markedGuard } from './marked-guard.ts';
+import { SIDECAR_PATCH, sidecarPatches } from './sidecar-patches.ts';
 
 const CHART = 'charts/leasehold';
 const GUARD = 'deploy/guard';
@@ -67,6 +68,7 @@ export async function generatedFiles(
   for (const [name, text] of await deployFiles(rendered, appVersion)) {
     files.set(`deploy/${name}`, text);
   }
+  for (const [path, text] of await sidecarPatches(await read(SIDECAR_PATCH))) files.set(path, text);
   return files;
 }
 

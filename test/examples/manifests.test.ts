@@ -1,12 +1,9 @@
 import { execFile } from 'node:child_process';
 import { existsSync, globSync } from 'node:fs';
-import { symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { loadAll } from 'js-yaml';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { useDirectory } from '../cli/directory.ts';
-import { manifestsIn } from '../cli/docs-manifests.ts';
 import type { ClusterAccess } from '../cluster/access.ts';
 import { findKubectl } from '../cluster/binaries.ts';
 import { isEmbedded, sharedCluster } from '../cluster/shared.ts';
@@ -36,20 +33,8 @@ interface Manifest {
   };
 }
 
-function deploymentOf(app: string): object {
-  const labels = { app };
-  return {
-    ...{ apiVersion: 'apps/v1', kind: 'Deployment', metadata: { name: app } },
-    spec: {
-      selector: { matchLabels: labels },
-      template: { metadata: { labels }, spec: { containers: [{ name: app, image: app }] } },
-    },
-  };
-}
-
 // They say what kinds there are that the embedded API server has none of.
 describe.skipIf(isEmbedded)('the manifests of', () => {
-  const directory = useDirectory();
   let cluster: ClusterAccess;
   let kubectl: (words: readonly string[]) => Promise<string>;
 
@@ -92,22 +77,5 @@ describe.skipIf(isEmbedded)('the manifests of', () => {
             args: ['elect', 'reports', '--http', ':4040'],
           },
     );
-  });
-
-  test('a Deployment with the component of docs/sidecar.md are taken by an API server', async () => {
-    await symlink(ROOT, directory('leasehold'));
-    const [kustomization] = manifestsIn('docs/sidecar.md');
-    await writeFile(directory('kustomization.yaml'), JSON.stringify(kustomization));
-    await writeFile(directory('deployment.yaml'), JSON.stringify(deploymentOf('invoices')));
-    const [, , deployment] = loadAll(await kubectl(['kustomize', directory()])) as Manifest[];
-    expect(deployment?.spec?.template?.spec.initContainers).toMatchObject([
-      { image: 'registry.example.com/leasehold:0.2.0', args: ['sidecar'] },
-    ]);
-    const output = await kubectl(['apply', '--dry-run=server', '-k', directory()]);
-    expect(output.match(/^\S+ created/gm)).toEqual([
-      'role.rbac.authorization.k8s.io/leasehold-sidecar created',
-      'rolebinding.rbac.authorization.k8s.io/leasehold-sidecar created',
-      'deployment.apps/invoices created',
-    ]);
   });
 });

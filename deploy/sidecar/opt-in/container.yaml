@@ -1,0 +1,42 @@
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: any
+spec:
+  template:
+    spec:
+      initContainers:
+        - name: leasehold
+          image: leasehold
+          args: [sidecar]
+          # Makes it a sidecar: it starts before the program, and ends after it.
+          restartPolicy: Always
+          env:
+            # Without the annotation, the value is empty and the port is 7117.
+            - name: LEASEHOLD_SIDECAR_PORT
+              valueFrom:
+                fieldRef: { fieldPath: "metadata.annotations['leasehold.dev/sidecar-port']" }
+            - name: LEASEHOLD_POD_UID
+              valueFrom: { fieldRef: { fieldPath: metadata.uid } }
+            # With hostNetwork these two are equal. The sidecar then requires the Pod's UID in each URL.
+            - name: LEASEHOLD_POD_IP
+              valueFrom: { fieldRef: { fieldPath: status.podIP } }
+            - name: LEASEHOLD_HOST_IP
+              valueFrom: { fieldRef: { fieldPath: status.hostIP } }
+          # Passes only if the sidecar of this Pod responds.
+          startupProbe:
+            exec:
+              command: [leasehold, probe]
+            periodSeconds: 1
+            timeoutSeconds: 10
+            failureThreshold: 60
+          resources:
+            requests: { cpu: 10m, memory: 80Mi }
+            limits: { memory: 256Mi }
+          # The user is that of the Pod, or else that of the image, 65532.
+          securityContext:
+            runAsNonRoot: true
+            allowPrivilegeEscalation: false
+            capabilities: { drop: [ALL] }
+            readOnlyRootFilesystem: true
+            seccompProfile: { type: RuntimeDefault }

@@ -1,0 +1,61 @@
+import { dump, load } from 'js-yaml';
+import { format } from 'prettier';
+
+/** The only patch of the sidecar that is written by hand. */
+export const SIDECAR_PATCH = 'deploy/sidecar/opt-in/container.yaml';
+const HOST_NETWORK_VARIABLES = ['LEASEHOLD_POD_IP', 'LEASEHOLD_HOST_IP'];
+
+interface Container {
+  readonly env: readonly { readonly name: string }[];
+  readonly securityContext: object;
+}
+
+interface Patch {
+  readonly spec: {
+    readonly template: { readonly spec: { readonly initContainers: readonly [Container] } };
+  };
+}
+
+/**
+ * The other patches of the sidecar's components, by path. Kustomize cannot apply one patch at two paths, and a
+ * component cannot read the files of another.
+ *
+ * @param source - the text of {@link SIDECAR_PATCH}
+ */
+export async function sidecarPatches(source: string): Promise<Map<string, string>> {
+  const [optIn] = (load(source) as Patch).spec.template.spec.initContainers;
+  // `deploy/sidecar` patches workloads that have not asked for it. Their Pods may run as root, and their programs
+  // may use hostNetwork without the Pod's UID in their URL.
+  const lenient = {
+    ...optIn,
+    env: optIn.env.filter(({ name }) => !HOST_NETWORK_VARIABLES.includes(name)),
+    securityContext: { ...optIn.securityContext, runAsUser: 65532 },
+  };
+  const patches = {
+    'deploy/sidecar/opt-in/cronjob.yaml': cronJob(optIn),
+    'deploy/sidecar/container.yaml': deployment(lenient),
+    'deploy/sidecar/cronjob.yaml': cronJob(lenient),
+  };
+  const files = new Map<string, string>();
+  for (const [path, patch] of Object.entries(patches)) {
+    const text = `# Written by \`npm run chart\` from ${SIDECAR_PATCH}.\n${dump(patch)}`;
+    files.set(path, await format(text, { parser: 'yaml', singleQuote: true }));
+  }
+  return files;
+}
+
+/** `deploy/sidecar/first` finds the patched workloads by this label. */
+const metadata = { name: 'any', labels: { 'leasehold.dev/sidecar': 'true' } };
+
+function specWith(container: Container): Patch['spec'] {
+  return { template: { spec: { initContainers: [container] } } };
+}
+
+function deployment(container: Container): object {
+  return { apiVersion: 'apps/v1', kind: 'Deployment', metadata, spec: specWith(container) };
+}
+
+function cronJob(container: Container): object {
+  const spec = { jobTemplate: { spec: specWith(container) } };
+  return { apiVersion: 'batch/v1', kind: 'CronJob', metadata, spec };
+}
