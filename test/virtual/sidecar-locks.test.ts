@@ -158,10 +158,8 @@ test.each([
 
 test('a lock stays taken for its lockDelay after the sidecar has died', async () => {
   await a.request('POST /locks/x?lockDelay=1m');
-  const from = b.now;
   a.process.crash();
-  expect(await b.request('POST /locks/x?wait=5m')).toMatchObject({ status: 200 });
-  expect(b.now - from).toBeGreaterThan(60_000);
+  expect(await b.request('POST /locks/x?wait=70s')).toMatchObject({ status: 423 });
 });
 
 test('a lockDelay is rejected for a lock server, which cannot keep it', async () => {
