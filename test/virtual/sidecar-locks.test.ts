@@ -98,7 +98,9 @@ describe('a program that stops renewing', () => {
 
 describe.each(['', '/servers/orders'])('a lock at %s/locks', (prefix) => {
   const lock = `${prefix}/locks/x`;
-  beforeEach(() => void (prefix && cluster.server('orders')));
+  beforeEach(() => {
+    if (prefix) cluster.server('orders');
+  });
 
   test('is never promised beyond atMost, and then expires', async () => {
     expect(await a.request(`POST ${lock}?id=a&atMost=3s`)).toMatchObject({ heldFor: 3 });

@@ -1,7 +1,7 @@
 import { linked, reasonOf, untilOver } from '../../base/abort.ts';
 import { isLeaseholdError, LeaseholdError, textOf } from '../../base/errors.ts';
 import type { Leasehold, OnceOptions, ScheduledJob, Status } from '../../index.ts';
-import type { LiveRun } from '../../schedule/live-run.ts';
+import { LiveRun } from '../../schedule/live-run.ts';
 import type { Grant, Wish } from './claim.ts';
 
 /** The library retries without a limit while the API server cannot be reached. */
@@ -75,9 +75,11 @@ export class Jobs {
     const work = Promise.withResolvers<undefined>();
     const running = job.tryRun(
       (run) => {
+        // The public interface has no `validFor`.
+        if (!(run instanceof LiveRun)) throw new TypeError('tryRun has passed an unknown run');
         // From here on, only the release ends the run.
         stopWaiting();
-        started.resolve(run as LiveRun);
+        started.resolve(run);
         return work.promise;
       },
       { signal: starting.signal },
