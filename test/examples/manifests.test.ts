@@ -74,7 +74,7 @@ describe.skipIf(isEmbedded)('the manifests of', () => {
           }
         : {
             image: 'registry.example.com/leasehold',
-            args: ['elect', 'reports', '--http', ':4040'],
+            args: ['elect', 'reports', '--http', ':$(LEASEHOLD_SIDECAR_PORT)'],
           },
     );
   });
