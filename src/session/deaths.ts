@@ -40,7 +40,8 @@ export class Deaths {
   delayLeft(entry: Entry): number {
     const session = this.#known(entry);
     if (session?.deadFor === undefined || session.isVoid(entry.id)) return 0;
-    return Math.max(0, lockDelayOf(entry) - session.deadFor);
+    // Rounded up, because a timer for a tiny rest would fire without moving a virtual clock.
+    return Math.max(0, Math.ceil(lockDelayOf(entry) - session.deadFor));
   }
 
   silenceOf(entry: Entry): number | undefined {

@@ -30,6 +30,19 @@ describe('a lock with a lock-delay', () => {
     expect(world.store.peek('x')).toBeUndefined();
   });
 
+  it('ends although rounding leaves a rest of it that is too small to move the clock', async () => {
+    // A floating-point number loses a digit where virtual time passes 2^20 ms, which happens during the delay.
+    for (let seed = 1; seed <= 12; seed += 1) {
+      const { time, a, b } = await locked({
+        ask: { ...ask, lockDelay: 60 },
+        world: new World({ seed }),
+      });
+      a.crash();
+      await time.advance(seed / 7);
+      expect((await time.settled(b.acquire('x'))).valid).toBe(true);
+    }
+  });
+
   it('is handed over at once when it is released, and costs nothing', async () => {
     const { world, time, b, held } = await locked({ ask });
     const waiting = b.acquire('x', {}, ask);
