@@ -65,7 +65,8 @@ export class Leasehold implements AsyncDisposable {
   /** For lock servers. */
   readonly #clientSessions: Sessions;
   readonly #locks: Locks;
-  readonly #ttl: number;
+  /** @internal The TTL of its sessions, in milliseconds. */
+  readonly ttlMs: number;
   readonly #network: Network;
   readonly #services = new Map<string, LockServer>();
   readonly #closings: (() => Promise<void>)[] = [];
@@ -110,7 +111,7 @@ export class Leasehold implements AsyncDisposable {
     this.identity = identity.name;
     this.clock = parts.clock;
     this.#requests = requests;
-    this.#ttl = ttl * 1_000;
+    this.ttlMs = ttl * 1_000;
     this.#network = settings.network ?? tlsNetwork();
     this.#onClosed = onClosed;
     this.#answers = new Answers(parts.clock);
@@ -231,7 +232,7 @@ export class Leasehold implements AsyncDisposable {
     const { api, parts, sessions, deaths } = this.#context;
     const shards = this.#shards.shards(serviceNames(name).shards, { count: PARTITIONS });
     const { signal: end, unlink } = linked([signal, this.#ending.signal]);
-    const context = { api, parts, sessions, deaths, shards, network, ttl: this.#ttl };
+    const context = { api, parts, sessions, deaths, shards, network, ttl: this.ttlMs };
     try {
       await serve(context, name, end, onReady);
     } finally {

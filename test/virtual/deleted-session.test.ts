@@ -116,7 +116,11 @@ describe('a process whose session was deleted', () => {
     world.serve('server');
     const acquireIt = (signal: AbortSignal) => a.server(SERVICE).lock(LOCK).acquire({ signal });
     const { signal } = new AbortController();
-    const claim = new Claim({ lock: LOCK, mode: 'write', acquire: acquireIt }, a.host, signal);
+    const claim = new Claim(
+      { lock: LOCK, mode: 'write', acquire: acquireIt },
+      { clock: a.host, ttlMs: TTL },
+      signal,
+    );
     await time.settled(claim.granted(60_000, signal));
     const waiting = acquire(b);
     await time.advance(5_000);

@@ -107,8 +107,9 @@ describe('a program that does not renew', () => {
     expect(await ask('GET /locks/x/a')).toMatchObject({ status: 200, heldFor: 1 });
     await cluster.advance('1s');
     expect(await ask('GET /locks/x/a')).toMatchObject({ status: 410, code: 'EXPIRED' });
-    // The margin of the last response: a quarter of its second.
-    await cluster.advance(250);
+    await cluster.advance(2_999);
+    expect(cluster.holders('x')).toEqual(['pod']);
+    await cluster.advance(1);
     expect(cluster.holders('x')).toEqual(['other']);
     await next;
     expect(await ask('PUT /locks/x/a')).toMatchObject({ status: 410, code: 'EXPIRED' });

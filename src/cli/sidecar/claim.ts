@@ -2,7 +2,7 @@ import { linked, reasonOf, untilOver } from '../../base/abort.ts';
 import { pause, type Clock } from '../../base/clock.ts';
 import { asError, LeaseholdError } from '../../base/errors.ts';
 import { MARGIN } from '../../formats/validity.ts';
-import type { Held } from '../../index.ts';
+import type { Held, Leasehold } from '../../index.ts';
 import { Hold } from '../../lock/held.ts';
 
 /** How long a program that has lost its connection has to come back. */
@@ -34,6 +34,9 @@ export interface Wish {
   readonly acquire: (signal: AbortSignal) => Promise<Grant>;
 }
 
+/** The clock of the sidecar, and the TTL of its session. */
+export type Timing = Pick<Leasehold, 'clock' | 'ttlMs'>;
+
 /** What a program may rely on. */
 export interface Promised {
   readonly fence: bigint;
@@ -49,6 +52,7 @@ export class Claim {
   readonly lock: string;
   readonly mode: string;
   readonly #clock: Clock;
+  readonly #ttlMs: number;
   /** Aborts when the program neither waits nor holds. */
   readonly #over = new AbortController();
   /** Aborts when the sidecar is told to end. */
@@ -75,11 +79,16 @@ export class Claim {
   readonly #told = new Set<AbortSignal>();
 
   /** @param closing - aborts when the sidecar is told to end */
-  constructor({ lock, mode, lockDelayMs = 0, acquire }: Wish, clock: Clock, closing: AbortSignal) {
+  constructor(
+    { lock, mode, lockDelayMs = 0, acquire }: Wish,
+    { clock, ttlMs }: Timing,
+    closing: AbortSignal,
+  ) {
     this.lock = lock;
     this.mode = mode;
     this.#lockDelayMs = lockDelayMs;
     this.#clock = clock;
+    this.#ttlMs = ttlMs;
     this.#closing = closing;
     // Perhaps nobody asks for it.
     this.#granted.promise.catch(() => undefined);
@@ -150,7 +159,9 @@ export class Claim {
     const { fence, run } = held;
     const heldFor = Math.min(this.#until - now, held.validFor);
     this.#promisedUntil = Math.max(this.#promisedUntil, now + heldFor);
-    this.#stoppedBy = Math.max(this.#stoppedBy, now + heldFor / (1 - MARGIN));
+    // A short `hold` acts as the validity of a shorter TTL.
+    const margin = MARGIN * Math.min(this.#ttlMs, this.#holdMs / (1 - MARGIN));
+    this.#stoppedBy = Math.max(this.#stoppedBy, now + heldFor + margin);
     if (held instanceof Hold) held.promisedUntil = this.#promisedUntil;
     const requests = isAskedFor(held) ? [held.releaseRequested, this.#closing] : [this.#closing];
     const request = requests.find(({ aborted }) => aborted);

@@ -1,8 +1,7 @@
 import { firstAbort, reasonOf } from '../../base/abort.ts';
-import type { Clock } from '../../base/clock.ts';
 import { isLeaseholdError, LeaseholdError, type LeaseholdErrorCode } from '../../base/errors.ts';
 import { onceEach } from '../../base/once-each.ts';
-import { Claim, type Wish } from './claim.ts';
+import { Claim, type Timing, type Wish } from './claim.ts';
 import { Refusal } from './refusal.ts';
 
 /** How many programs can wait and hold at a time. */
@@ -24,7 +23,7 @@ interface Ending {
 
 /** The claims of all programs, by their ids. */
 export class Claims {
-  readonly #clock: Clock;
+  readonly #timing: Timing;
   readonly #warn: (message: string) => void;
   readonly #claims = new Map<string, Claim>();
   /** Why the holds of these ids are over, the oldest first. */
@@ -34,8 +33,8 @@ export class Claims {
   /** Its reason is why there are no more claims. */
   readonly #closing = new AbortController();
 
-  constructor(clock: Clock, log: (message: string) => void) {
-    this.#clock = clock;
+  constructor(timing: Timing, log: (message: string) => void) {
+    this.#timing = timing;
     this.#warn = onceEach(log);
   }
 
@@ -98,7 +97,7 @@ export class Claims {
         `warning: id ${id} does not look random. Two programs that send the same id both hold the lock: use a new random id for each request to acquire`,
       );
     }
-    const claim = new Claim(wish, this.#clock, closing);
+    const claim = new Claim(wish, this.#timing, closing);
     this.#claims.set(id, claim);
     claim.released.addEventListener('abort', () => {
       this.#claims.delete(id);

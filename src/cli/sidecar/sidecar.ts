@@ -45,7 +45,7 @@ export class Sidecar {
 
   constructor(leasehold: Leasehold, log: (message: string) => void = say) {
     this.#leasehold = leasehold;
-    this.#claims = new Claims(leasehold.clock, log);
+    this.#claims = new Claims(leasehold, log);
     this.#locks = new Locks(leasehold);
     this.#elections = new Elections(leasehold);
     this.#jobs = new Jobs(leasehold, log);
