@@ -1,6 +1,7 @@
 import { performance } from 'node:perf_hooks';
 import { firstAbort } from '../src/base/abort.ts';
 import { serveDashboard } from '../src/cli/dashboard/serve-dashboard.ts';
+import { setInvocation } from '../src/cli/output/command-line.ts';
 import type { Death } from '../test/chaos/child.ts';
 import { SeededRandom } from '../test/chaos/random.ts';
 import { boardOf, type Board } from './board.ts';
@@ -50,6 +51,8 @@ export async function runDemo(options: DemoOptions, show: Show): Promise<Figures
   await using cluster = await Cluster.start(care.directory);
   const demo = new Demo(options, show, cluster, care);
   const { folder } = options;
+  // Commands on the dashboard must not reach the cluster of the user's own kubeconfig.
+  setInvocation({ connection: { kubeconfig: cluster.kubeconfig } });
   await using dashboard = await serveDashboard(cluster.open(), { panel: demo.player, folder });
   return await demo.run(dashboard.address);
 }

@@ -1,6 +1,7 @@
 import { momentOf, nameOfProcess } from '../cli/dashboard/messages.ts';
+import { cmd } from '../cli/output/command-line.ts';
 import { counted, metadataText } from '../cli/output/mode-text.ts';
-import { durationText, printable, shellWord } from '../cli/output/text.ts';
+import { durationText, printable } from '../cli/output/text.ts';
 import type { EntryView, HolderView, LockView, WaiterView } from '../inspect/views.ts';
 import { Age, Command, Facts, Moment, nodeOf, Section, State } from './parts.tsx';
 import { hashOf } from './route.ts';
@@ -65,7 +66,7 @@ function Holder({ holder, lock }: { holder: HolderView; lock: LockView }) {
       facts={[
         [pod === null ? 'process' : 'Pod', <Process entry={holder} lock={lock} />],
         ['node', nodeOf(pod)],
-        ['log', pod && <Command text={`kubectl logs ${shellWord(pod)} -n ${lock.namespace}`} />],
+        ['log', pod && <Command text={cmd`kubectl logs ${pod} -n ${lock.namespace}`} />],
         ['since', <Moment at={momentOf(since)} />],
         [
           'until',

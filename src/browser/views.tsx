@@ -69,7 +69,7 @@ function Shards({ shards }: Pick<Page, 'shards'>) {
 
 /** Who has locked a state of Terraform or OpenTofu, and how to unlock it. */
 function TerraformPart({ lock }: { lock: NonNullable<Page['terraform']> }) {
-  const { who, since, operation, program, version, workspace = 'default', id, command } = lock;
+  const { who, since, operation, program, version, workspace, id, command } = lock;
   return (
     <>
       <Section title="Locked by">
@@ -87,7 +87,7 @@ function TerraformPart({ lock }: { lock: NonNullable<Page['terraform']> }) {
       <Section title="Unlock it">
         <p>
           Only if that run has ended: two runs at once can destroy the state. In the directory of
-          its configuration, with the workspace {workspace} selected:
+          its configuration:
         </p>
         <p>
           <Command text={command} />

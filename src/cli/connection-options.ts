@@ -4,6 +4,7 @@ import type { Purpose } from '../api/connect.ts';
 import type { ClusterChoice, Overrides } from '../cluster/cluster.ts';
 import type { LeaseholdEvent } from '../base/events.ts';
 import type { ConnectOptions, Leasehold } from '../index.ts';
+import { withConnectionFlags } from './output/command-line.ts';
 import { say, sayWarning, writeError } from './stderr.ts';
 
 export interface ClusterFlags extends ClusterChoice, Overrides {}
@@ -62,13 +63,13 @@ export async function open(
   options: ConnectOptions,
   how: Purpose & { readonly isSupervised?: boolean } = {},
 ): Promise<Leasehold> {
-  const [{ connectTo }, { openCluster }, logging] = await Promise.all([
+  const [{ connectTo }, { openForCommands }, logging] = await Promise.all([
     import('../api/connect.ts'),
-    import('../cluster/cluster.ts'),
+    import('./open-cluster.ts'),
     loggingOf(flags),
   ]);
   if (!how.isSupervised) Reflect.deleteProperty(process.env, SUPERVISOR_VARIABLE);
-  return connectTo(() => openCluster(flags), { ...logging, ...options }, how);
+  return connectTo(() => openForCommands(flags), { ...logging, ...options }, how);
 }
 
 /** Connects to ask lock servers, also from where their Pods cannot be reached. */
@@ -100,11 +101,11 @@ export function warnings(): (event: LeaseholdEvent) => void {
       say(`the API server does not answer; ${seconds} s are left to renew`);
     } else if (event.type === 'api-trouble' && event.error !== told) {
       told = event.error;
-      say(event.error);
+      say(withConnectionFlags(event.error));
     } else if (event.type === 'api-warning') {
       sayWarning(event.warning);
     } else if (event.type === 'shard-failed') {
-      sayOnce(event.error);
+      sayOnce(withConnectionFlags(event.error));
     } else if (event.type === 'unreadable') {
       sayOnce(`Lease ${event.lease}: ${event.detail}`);
     }

@@ -9,26 +9,12 @@ import { Snapshot } from '../inspect/snapshot.ts';
 import { collectionPath } from '../lease/lease-list.ts';
 import { SERVER_ROLE } from '../lock-server/server/service-names.ts';
 import type { ClusterFlags } from './connection-options.ts';
+import { cmd } from './output/command-line.ts';
 import { printable, shellWord } from './output/text.ts';
 import { say } from './stderr.ts';
 
 const DEADLINE_MS = 3_000;
 const MOST = 3;
-
-/** The command with the flags by which it finds this namespace. */
-function commandIn(
-  namespace: string,
-  words: readonly string[],
-  { context, kubeconfig }: ClusterFlags,
-): string {
-  return [
-    ...['leasehold', ...words, '-n', namespace],
-    ...(context === undefined ? [] : ['--context', context]),
-    ...(kubeconfig === undefined ? [] : ['--kubeconfig', kubeconfig]),
-  ]
-    .map(shellWord)
-    .join(' ');
-}
 
 /** Suggests similar names of this kind in the namespace. Says nothing to a user who may not list Leases. */
 export async function sayNearNames(
@@ -54,7 +40,6 @@ export async function sayNearNames(
 export async function sayOtherNamespaces(
   words: readonly string[],
   { transport, namespace }: Pick<Cluster, 'transport' | 'namespace'>,
-  flags: ClusterFlags,
 ): Promise<void> {
   const [, name] = words;
   if (name === undefined) return;
@@ -69,7 +54,7 @@ export async function sayOtherNamespaces(
     .map(({ metadata }) => metadata.namespace ?? '')
     .filter((other) => other !== namespace);
   for (const other of others.slice(0, MOST)) {
-    say(`namespace ${other} has one of that name: ${commandIn(other, words, flags)}`);
+    say(`namespace ${other} has one of that name: ${cmd`leasehold ${words} -n ${other}`}`);
   }
 }
 
@@ -88,18 +73,18 @@ export async function sayElsewhere(
 ): Promise<void> {
   const { server } = flags;
   const { namespace } = cluster;
-  const command = commandIn(namespace, words, flags);
-  if (server === undefined) await sayOtherNamespaces(words, cluster, flags);
+  const command = cmd`leasehold ${words} -n ${namespace}`;
+  if (server === undefined) await sayOtherNamespaces(words, cluster);
   else say(`perhaps it is in a Lease: ${command}`);
   const all = known ?? (await leasesIn(cluster, `${ROLE_LABEL}=${SERVER_ROLE}`));
   const others = all
     .filter((one) => one.kind === 'server' && one.namespace === namespace && one.name !== server)
-    .map(({ name }) => shellWord(name));
+    .map(({ name }) => name);
   const [first] = others;
   if (first === undefined) return;
-  const names = others.length === 1 ? '' : ` (${others.join(', ')})`;
+  const names = others.length === 1 ? '' : ` (${others.map(shellWord).join(', ')})`;
   say(
-    `perhaps on ${server === undefined ? 'a' : 'another'} lock server${names}: ${command} --server ${first}`,
+    `perhaps on ${server === undefined ? 'a' : 'another'} lock server${names}: ${cmd`leasehold ${words} -n ${namespace} --server ${first}`}`,
   );
 }
 

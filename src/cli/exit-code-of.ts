@@ -1,5 +1,6 @@
 import { isLeaseholdError } from '../base/errors.ts';
 import { EXIT, EXIT_OF_ERROR, exitCodeOfSignal } from './exit-codes.ts';
+import { withConnectionFlags } from './output/command-line.ts';
 import { SignalHandling } from './signal-receiver.ts';
 import { say } from './stderr.ts';
 
@@ -39,7 +40,7 @@ export function exitCodeOfError(error: unknown): number {
     return error.exitCode;
   }
   if (isLeaseholdError(error)) {
-    say(error.message.replace(/\s*\n\s*/g, ' '));
+    say(withConnectionFlags(error.message.replace(/\s*\n\s*/g, ' ')));
     return EXIT_OF_ERROR[error.code];
   }
   if (isAddressFailure(error)) {

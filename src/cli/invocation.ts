@@ -1,19 +1,18 @@
 import { existsSync } from 'node:fs';
 import { delimiter, join, sep } from 'node:path';
+import { invocation, setInvocation } from './output/command-line.ts';
 
 const COMMAND =
   /(?<!(?:--|npx|kubectl|by) )\bleasehold (?=(?:completion|dashboard|describe|dev|doctor|elect|exec|fence|ls|operator|pause|release|resign|resize|resume|revoke|run|server|sidecar|trigger|watch)\b)/g;
 
-let typed = 'leasehold';
-
 /** Sets by which words the user starts this program. */
 export function typeAs(words: string): void {
-  typed = words;
+  setInvocation({ program: words });
 }
 
 /** The text with its commands of leasehold as the user can type them here. */
 export function toType(text: string): string {
-  return text.replace(COMMAND, `${typed} `);
+  return text.replace(COMMAND, `${invocation().program} `);
 }
 
 /** Whether the program is in the `node_modules` of a project, where the user's shell does not find it. */

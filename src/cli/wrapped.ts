@@ -1,7 +1,14 @@
-/** Wraps the text into lines of at most `width` characters. Longer words are not split. */
+/** A suggested command starts the text or follows a colon or an arrow. It ends at a semicolon outside of quotes. */
+const COMMAND = String.raw`(?<=^|: |-> )(?:npx leasehold|leasehold|kubectl|helm) (?=[a-z])(?:'[^']*'|\\'|[^';])*;?`;
+const WORDS = new RegExp(`(?<=^| )(?:${COMMAND}(?= |$)|[^ ]*)`, 'g');
+
+/**
+ * Wraps the text into lines of at most `width` characters. Longer words are not split, and neither are commands: the first
+ * line of a split command would run without its connection flags.
+ */
 export function wrapped(text: string, width: number): string[] {
   const lines: string[] = [];
-  for (const word of text.split(' ')) {
+  for (const word of text.match(WORDS) ?? []) {
     const last = lines.at(-1);
     if (last !== undefined && last.length + 1 + word.length <= width) {
       lines[lines.length - 1] = `${last} ${word}`;

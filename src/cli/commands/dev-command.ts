@@ -6,6 +6,7 @@ import { textOf } from '../../base/errors.ts';
 import { Failure } from '../exit-code-of.ts';
 import { EXIT } from '../exit-codes.ts';
 import { toType } from '../invocation.ts';
+import { setInvocation } from '../output/command-line.ts';
 import { print } from '../output/stdout.ts';
 import { portOf } from '../port-of.ts';
 import { say } from '../stderr.ts';
@@ -117,6 +118,8 @@ async function run(flags: DevFlags): Promise<void> {
       : new StateFile(stateFile, () => server.state(), failed.reject);
   if (file) server.handler.store.subscribe(() => file.touch());
   const kubeconfig = await writeKubeconfig(flags.kubeconfig, server.kubeconfig());
+  // Commands on the dashboard must not reach the cluster of the user's own kubeconfig.
+  setInvocation({ connection: { kubeconfig: kubeconfig.file } });
   try {
     file?.touch();
     await file?.save();

@@ -1,25 +1,23 @@
-import { shellWord } from '../output/text.ts';
+import { cmd } from '../output/command-line.ts';
 import type { Action } from './messages.ts';
 
 /** The command that does the same. */
 export function commandOf(action: Action, values: Readonly<Record<string, string>> = {}): string {
   const { repair, target, namespace, attempt } = action;
-  const word = shellWord(target);
-  const where = `-n ${namespace}`;
-  const which = attempt === undefined ? '' : ` --attempt ${shellWord(attempt)}`;
-  const reason = values.reason ? ` --reason ${shellWord(values.reason)}` : '';
+  const which = attempt === undefined ? [] : ['--attempt', attempt];
+  const reason = values.reason ? ['--reason', values.reason] : [];
   switch (repair) {
     case 'ask':
-      return `leasehold release ${word} --ask${reason} ${where}`;
+      return cmd`leasehold release ${target} --ask ${reason} -n ${namespace}`;
     case 'take':
-      return `leasehold release ${word} --force${which} ${where}`;
+      return cmd`leasehold release ${target} --force ${which} -n ${namespace}`;
     case 'resize':
-      return `leasehold resize ${word} --permits ${values.permits ?? '1'} ${where}`;
+      return cmd`leasehold resize ${target} --permits ${values.permits ?? '1'} -n ${namespace}`;
     case 'pause':
-      return `leasehold pause ${word}${reason} ${where}`;
+      return cmd`leasehold pause ${target} ${reason} -n ${namespace}`;
     case 'delete-pod':
-      return `kubectl delete pod ${word} ${where}`;
+      return cmd`kubectl delete pod ${target} -n ${namespace}`;
     default:
-      return `leasehold ${repair} ${word} ${where}`;
+      return cmd`leasehold ${repair} ${target} -n ${namespace}`;
   }
 }

@@ -16,8 +16,10 @@ function subjectOf({ namespace, lease }: Locked): Subject {
   return { kind: 'terraform', namespace, name: stateNameOf(lease), lease };
 }
 
-function commandOf({ program, id }: TerraformLock): string {
-  return `${program} force-unlock ${shellWord(id)}`;
+/** `force-unlock` has no flag for the workspace, and otherwise uses the selected one. */
+function commandOf({ program, id, workspace }: TerraformLock): string {
+  const variable = workspace === undefined ? '' : `TF_WORKSPACE=${shellWord(workspace)} `;
+  return `${variable}${program} force-unlock ${shellWord(id)}`;
 }
 
 export function terraformRow(facts: Locked): Row {

@@ -15,8 +15,9 @@ import { checkLeases } from '../doctor/check-leases.ts';
 import { checkServerLeases } from '../doctor/check-lock-servers.ts';
 import { checkStuck, deadlocked, lastingDeadlocks } from '../doctor/check-stuck.ts';
 import type { Finding } from '../doctor/finding.ts';
+import { cmd } from '../output/command-line.ts';
 import { counted } from '../output/mode-text.ts';
-import { listed, shellWord } from '../output/text.ts';
+import { listed } from '../output/text.ts';
 import { actionOn, deletePod, endDeadlock, removeEntry, waitsSince } from './actions.ts';
 import {
   keyOf,
@@ -226,7 +227,7 @@ function silentProcess(view: SessionView): Trouble[] {
       state: 'overdue',
       sentence: 'It stopped renewing: its process has died or is cut off.',
       affected: `Holds: ${listed(holds, 2)}`,
-      remedy: `leasehold revoke ${lease} -n ${namespace}`,
+      remedy: cmd`leasehold revoke ${lease} -n ${namespace}`,
       action: actionOn('revoke', view),
     },
   ];
@@ -266,7 +267,7 @@ function jobTroubles(
 ): Trouble[] {
   const view = snapshot.view(facts);
   if (view.unreadable !== null) {
-    const remedy = `leasehold describe ${shellWord(view.name)} -n ${view.namespace}`;
+    const remedy = cmd`leasehold describe ${view.name} -n ${view.namespace}`;
     const sentence = sentenceOf(view.unreadable);
     return [{ ...about(view), tone: 'bad', state: 'blocked', sentence, remedy }];
   }

@@ -1,5 +1,6 @@
 import type { Cluster } from '../../cluster/cluster.ts';
 import { isMissing, type Outcome } from '../../cluster/outcome.ts';
+import { cmd } from '../output/command-line.ts';
 import type { Finding } from './finding.ts';
 
 const GROUP = '/apis/admissionregistration.k8s.io/v1';
@@ -21,8 +22,10 @@ const MARKING = [
 const MARK = 'leasehold.dev/settles';
 /** Namespaces of the control plane, which the guard leaves out. */
 const NEVER_GUARDED = ['kube-system', 'kube-node-lease', 'kube-public'];
-const INSTALL =
-  'kubectl apply -f deploy/guard, or the chart with guard.enabled=true (docs/guard.md)';
+
+function installRemedy(): string {
+  return `install the chart with guard.enabled=true (docs/guard.md), or: ${cmd`kubectl apply -f deploy/guard`}`;
+}
 
 export interface GuardSeen {
   /** Undefined if the policies cannot be read. */
@@ -72,7 +75,7 @@ export function judgeGuard({ missing, label }: GuardSeen, namespace: string): Fi
   if (missing === undefined) {
     const labelled = enforced === true ? `; namespace ${namespace} has its label` : '';
     const message = `the guard: whether it is installed cannot be seen from here${labelled}`;
-    const remedy = 'ask an administrator: kubectl get validatingadmissionpolicies';
+    const remedy = `ask an administrator: ${cmd`kubectl get validatingadmissionpolicies`}`;
     return { ...base, level: 'info', message, remedy };
   }
   if (missing.length === PARTS.length) {
@@ -86,11 +89,11 @@ export function judgeGuard({ missing, label }: GuardSeen, namespace: string): Fi
             'info',
             'the guard: not installed. It is optional: with it the API server itself refuses to steal locks',
           ] as const);
-    return { ...base, level, message, remedy: INSTALL };
+    return { ...base, level, message, remedy: installRemedy() };
   }
   if (missing.length > 0) {
     const message = `the guard is incomplete: ${missing.join(', ')} missing`;
-    return { ...base, level: 'warning', message, remedy: INSTALL };
+    return { ...base, level: 'warning', message, remedy: installRemedy() };
   }
   if (NEVER_GUARDED.includes(namespace)) {
     const message = `the guard: installed; namespace ${namespace} is never guarded, as its Leases are the control plane's`;
@@ -101,15 +104,15 @@ export function judgeGuard({ missing, label }: GuardSeen, namespace: string): Fi
   }
   if (label === 'warn') {
     const message = `the guard only warns in namespace ${namespace}, and refuses nothing`;
-    const remedy = `if nobody is warned any more: kubectl label --overwrite namespace ${namespace} ${LABEL}=enforced`;
+    const remedy = `if nobody is warned any more: ${cmd`kubectl label --overwrite namespace ${namespace} ${LABEL}=enforced`}`;
     return { ...base, level: 'info', message, remedy };
   }
   if (enforced === false) {
     const message = `the guard: installed, but does not guard namespace ${namespace}, only single Leases that have its label`;
-    const remedy = `see first whom it would refuse, as programs with client-go cannot lead there: kubectl label namespace ${namespace} ${LABEL}=warn`;
+    const remedy = `see first whom it would refuse, as programs with client-go cannot lead there: ${cmd`kubectl label namespace ${namespace} ${LABEL}=warn`}`;
     return { ...base, level: 'info', message, remedy };
   }
   const message = `the guard: installed; whether it guards namespace ${namespace} cannot be seen from here`;
-  const remedy = `ask an administrator: kubectl get namespace ${namespace} --show-labels`;
+  const remedy = `ask an administrator: ${cmd`kubectl get namespace ${namespace} --show-labels`}`;
   return { ...base, level: 'info', message, remedy };
 }

@@ -2,7 +2,8 @@ import { FORMAT_VERSION, type Entry } from '../../formats/entry.ts';
 import type { LockFacts, SessionFacts } from '../../inspect/facts.ts';
 import { sessionOfAttempt } from '../../inspect/find.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
-import { listed, shellWord } from '../output/text.ts';
+import { cmd } from '../output/command-line.ts';
+import { listed } from '../output/text.ts';
 import type { Finding } from './finding.ts';
 
 interface Leases {
@@ -48,7 +49,7 @@ function silentSessions({ namespace, locks, sessions, snapshot }: Leases): Findi
     ...base,
     level: 'warning',
     message: `${count(silent, 'session')} overdue, ${blocking.length === 0 ? 'none of which holds a lock' : `of which ${String(blocking.length)} hold locks`}: ${listed(named, 5)}. Their processes have died, or cannot renew`,
-    remedy: `leasehold revoke ${named[0] ?? ''} -n ${namespace}`,
+    remedy: cmd`leasehold revoke ${named[0] ?? ''} -n ${namespace}`,
   };
 }
 
@@ -72,7 +73,7 @@ function blankSessions({ namespace, sessions, snapshot }: Leases): Finding | und
     check: 'blank-sessions',
     level: 'info',
     message: `${count(blank, 'revoked session')} left behind, which does no harm: ${listed(named, 5)}`,
-    remedy: `leasehold revoke ${named[0] ?? ''} -n ${namespace} deletes it`,
+    remedy: `to delete it: ${cmd`leasehold revoke ${named[0] ?? ''} -n ${namespace}`}`,
     data: { blank: named },
   };
 }
@@ -96,7 +97,7 @@ function orphanedLocks({ namespace, locks, snapshot }: Leases): Finding | undefi
     check: 'locks',
     level: 'warning',
     message: `${count(orphaned, 'lock')} of holders whose session is missing: ${listed(named, 5)}. A waiter frees such a lock after a ttl; without a waiter it stays taken`,
-    remedy: `nothing if nobody needs it; to free it at once, when its process is gone: leasehold release ${shellWord(named[0] ?? '')} --force -n ${namespace}`,
+    remedy: `nothing if nobody needs it; to free it at once, when its process is gone: ${cmd`leasehold release ${named[0] ?? ''} --force -n ${namespace}`}`,
     data: { locks: locks.length, orphaned: named },
   };
 }
@@ -113,12 +114,12 @@ function unreadable({ namespace, locks, sessions, snapshot }: Leases): Finding[]
     const end =
       pod === undefined
         ? `end ${process ?? lease ?? ''}`
-        : `kubectl delete pod ${pod} -n ${namespace}`;
+        : cmd`kubectl delete pod ${pod} -n ${namespace}`;
     return {
       check: 'unreadable',
       level: 'bad',
       message: `lock ${name} is blocked: the annotation of its holder ${unreadableHolders.join(', ')} cannot be read${who}`,
-      remedy: `${lives ? `${end}; when it has ended` : 'find out who wrote it, and then'}: leasehold release ${shellWord(name)} --force --attempt ${first} -n ${namespace}`,
+      remedy: `${lives ? `${end}; when it has ended` : 'find out who wrote it, and then'}: ${cmd`leasehold release ${name} --force --attempt ${first} -n ${namespace}`}`,
       data: { lock: name, attempts: unreadableHolders },
     };
   });
@@ -128,7 +129,7 @@ function unreadable({ namespace, locks, sessions, snapshot }: Leases): Finding[]
       check: 'unreadable',
       level: 'warning',
       message: `entries in the queue of ${listed(named, 5)} cannot be read, and are ignored`,
-      remedy: `remove the annotation: kubectl annotate lease ${ignored[0]?.lease ?? ''} -n ${namespace} queue.leasehold.dev/${ignored[0]?.unreadableQueue[0] ?? ''}-`,
+      remedy: `remove the annotation: ${cmd`kubectl annotate lease ${ignored[0]?.lease ?? ''} -n ${namespace} queue.leasehold.dev/${ignored[0]?.unreadableQueue[0] ?? ''}-`}`,
       data: { locks: named },
     });
   }

@@ -6,6 +6,7 @@ import { PARTITIONS } from '../../lock-server/server/messages.ts';
 import type { ToldState } from '../../lock-server/server/questions.ts';
 import { beganAt } from '../../lock-server/server/partition-term.ts';
 import { openForServers, type ClusterFlags } from '../connection-options.ts';
+import { cmd } from '../output/command-line.ts';
 import { counted } from '../output/mode-text.ts';
 import { serverPods } from '../output/server-pods.ts';
 import { serverTroubles } from '../output/server-troubles.ts';
@@ -103,7 +104,7 @@ async function byAnswers(
   if (unreachable.length > 0) {
     const [first] = unreachable;
     const pod = known.find(({ address }) => address === first?.address)?.pod;
-    const log = pod ? `: kubectl logs ${pod} -n ${namespace}` : '';
+    const log = pod ? `: ${cmd`kubectl logs ${pod} -n ${namespace}`}` : '';
     return {
       ...about,
       level: 'warning',

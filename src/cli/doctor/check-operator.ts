@@ -2,6 +2,7 @@ import type { Cluster } from '../../cluster/cluster.ts';
 import { LEASE_API_VERSION, type Lease } from '../../formats/lease.ts';
 import { renewedAtServer } from '../../formats/session-lease.ts';
 import { isMissing, type Outcome } from '../../cluster/outcome.ts';
+import { cmd, helmCmd } from '../output/command-line.ts';
 import type { Finding } from './finding.ts';
 
 const ELECTION = 'leasehold-operator';
@@ -10,7 +11,6 @@ const USUAL_NAMESPACE = 'leasehold';
 const GROUP = `/apis/${LEASE_API_VERSION}`;
 /** Both times are truncated to seconds. */
 const RESOLUTION_MS = 1_000;
-const INSTALL = `helm install leasehold charts/leasehold -n ${USUAL_NAMESPACE} --create-namespace --set image.repository=... (docs/install.md)`;
 
 /** The elections of operators that can be read. */
 export interface Elections {
@@ -48,11 +48,16 @@ export function judgeOperator({ leases, namespaces, at }: Elections, namespace: 
   if (found) {
     const of = where ?? '';
     const message = `the operator of namespace ${of} does not run: ${lastSeen(found, at)}. The locks of crashed containers wait for their ttl`;
-    const remedy = `kubectl get pods -n ${of} -l app.kubernetes.io/component=operator tells why; if it was removed for good: kubectl delete lease ${ELECTION} -n ${of}`;
+    const remedy = `see why: ${cmd`kubectl get pods -n ${of} -l app.kubernetes.io/component=operator`}; if it was removed for good: ${cmd`kubectl delete lease ${ELECTION} -n ${of}`}`;
     return { ...base, level: 'warning', message, remedy };
   }
   const message = `the operator: no namespace has its election ${ELECTION}. It is optional: with it the locks of a crashed container are free within a second`;
-  return { ...base, level: 'info', message, remedy: INSTALL };
+  return { ...base, level: 'info', message, remedy: installRemedy() };
+}
+
+function installRemedy(): string {
+  const command = helmCmd`helm install leasehold charts/leasehold -n ${USUAL_NAMESPACE} --create-namespace --set image.repository=...`;
+  return `install the chart (docs/install.md)${command === undefined ? '' : `: ${command}`}`;
 }
 
 async function findElections({
@@ -119,7 +124,7 @@ function unseen(namespaces?: readonly string[]): Finding {
     check: 'operator',
     level: 'info',
     message: `the operator: whether it runs cannot be seen from here${without}, and to list Leases of all namespaces is not permitted`,
-    remedy: `ask an administrator: kubectl get leases -A --field-selector metadata.name=${ELECTION}`,
+    remedy: `ask an administrator: ${cmd`kubectl get leases -A --field-selector metadata.name=${ELECTION}`}`,
     data: { installed: null, running: null, namespace: null },
   };
 }

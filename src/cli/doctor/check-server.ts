@@ -9,6 +9,7 @@ import {
   type Unknown,
 } from '../../cluster/outcome.ts';
 import { errorOf } from '../../cluster/status-error.ts';
+import { cmd } from '../output/command-line.ts';
 import type { Finding } from './finding.ts';
 
 interface VersionInfo {
@@ -185,7 +186,7 @@ export async function checkNamespace({
     check: 'namespace',
     level: 'bad',
     message: `there is no namespace ${namespace}`,
-    remedy: `check -n and the context, or: kubectl create namespace ${namespace}`,
+    remedy: `check -n and the context, or: ${cmd`kubectl create namespace ${namespace}`}`,
   };
 }
 
@@ -200,7 +201,7 @@ export async function checkOwner(cluster: Cluster): Promise<Finding> {
     ...(owner
       ? {}
       : {
-          remedy: `in a Pod of this namespace without a mounted token, set POD_NAME, POD_UID and POD_NAMESPACE by the downward API; elsewhere: leasehold revoke ${name}-... after a crash`,
+          remedy: `in a Pod of this namespace without a mounted token, set POD_NAME, POD_UID and POD_NAMESPACE by the downward API; elsewhere, after a crash: ${cmd`leasehold revoke ${name}-... -n ${namespace}`}`,
         }),
     message: owner
       ? `a session of this process is ${name}'s, and is removed with that Pod`

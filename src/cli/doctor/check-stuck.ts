@@ -11,8 +11,9 @@ import type {
   HolderView,
   LockView,
 } from '../../inspect/views.ts';
+import { cmd } from '../output/command-line.ts';
 import { pauseText } from '../output/schedule-lines.ts';
-import { durationText, listed, shellWord } from '../output/text.ts';
+import { durationText, listed } from '../output/text.ts';
 import type { Finding, Trouble } from './finding.ts';
 
 const FREE_MS = 30_000;
@@ -74,7 +75,7 @@ function endedHolder(
   const why = isEnded(ended)
     ? 'has ended: its container was started again'
     : `has probably ended: it renewed ${durationText(silentSeconds ?? 0)} ago`;
-  const revoke = `leasehold revoke ${shellWord(session)} --now -n ${namespace}`;
+  const revoke = cmd`leasehold revoke ${session} --now -n ${namespace}`;
   return {
     check: 'stuck',
     level: 'warning',
@@ -98,7 +99,7 @@ function stuckLock(
       check: 'stuck',
       level: 'warning',
       message: `nobody uses lock ${view.name}, and nobody deletes its Lease: its programs may lack the verb delete on leases, and then cannot take it`,
-      remedy: `compare their role with docs/permissions.md: kubectl auth can-i delete leases -n ${namespace} --as system:serviceaccount:${namespace}:NAME`,
+      remedy: `compare their role with docs/permissions.md: ${cmd`kubectl auth can-i delete leases -n ${namespace} --as system:serviceaccount:${namespace}:NAME`}`,
       data: { lock: view.name },
     };
   }
@@ -112,7 +113,7 @@ function stuckLock(
     check: 'stuck',
     level: 'warning',
     message: `lock ${view.name} has not moved for ${durationText((at - moved) / 1_000)}: ${state}, and ${waits}`,
-    remedy: `leasehold describe ${shellWord(view.name)} -n ${namespace}`,
+    remedy: cmd`leasehold describe ${view.name} -n ${namespace}`,
     data: { lock: view.name, seconds: Math.floor((at - moved) / 1_000) },
   };
 }
@@ -142,14 +143,14 @@ function deserted(view: ElectionView, namespace: string): Finding | undefined {
     check: 'stuck',
     level: 'warning',
     message: `election ${view.name} has no leader: ${view.leader ?? 'it'} renewed ${silence} ago, and no candidate takes over`,
-    remedy: `check whether a candidate runs: kubectl get pods -n ${namespace}; only if its program was removed for good: kubectl delete lease ${view.lease} -n ${namespace}`,
+    remedy: `check whether a candidate runs: ${cmd`kubectl get pods -n ${namespace}`}; only if its program was removed for good: ${cmd`kubectl delete lease ${view.lease} -n ${namespace}`}`,
     data: { election: view.name, seconds: view.renewedAgoSeconds },
   };
 }
 
 function troubledJob(facts: ScheduleFacts, at: number, namespace: string): Finding[] {
   const { name, last } = facts;
-  const job = `${shellWord(name)} -n ${namespace}`;
+  const job = [name, '-n', namespace];
   const pause = pauseText(pauseView(facts));
   const troubles = comingTroubles(facts).filter(({ from }) => at > from);
   return troubles.map(({ kind, since }) => {
@@ -157,15 +158,15 @@ function troubledJob(facts: ScheduleFacts, at: number, namespace: string): Findi
     const text = {
       late: {
         message: `job ${name} has been due for ${durationText(seconds)}, and no process begins it`,
-        remedy: `check whether a process that runs it is up: leasehold describe ${job}`,
+        remedy: `check whether a process that runs it is up: ${cmd`leasehold describe ${job}`}`,
       },
       paused: {
         message: `job ${name} is paused${pause && ` (${pause})`}, and has skipped its ticks for ${durationText(seconds)}`,
-        remedy: `if nobody needs that any more: leasehold resume ${job}`,
+        remedy: `if nobody needs that any more: ${cmd`leasehold resume ${job}`}`,
       },
       failing: {
         message: `the last run of job ${name} ended with outcome ${String(last?.outcome)}${last?.message ? ` (${last.message})` : ''}, and is not tried again`,
-        remedy: `find the reason: leasehold describe ${job}; when it is mended, run the job: leasehold trigger ${job}`,
+        remedy: `find the reason: ${cmd`leasehold describe ${job}`}; when it is mended, run the job: ${cmd`leasehold trigger ${job}`}`,
       },
     }[kind];
     const data = { schedule: name, seconds: Math.floor(seconds) };
@@ -208,7 +209,7 @@ export function deadlocked({ proof, members }: DeadlockView): Trouble {
   const [first] = members;
   const namespace = first?.holds.namespace ?? '';
   const end = first?.pod
-    ? `kubectl delete pod ${shellWord(first.pod)} -n ${namespace}`
+    ? cmd`kubectl delete pod ${first.pod} -n ${namespace}`
     : `end ${first ? processOf(first) : 'it'}`;
   return {
     check: 'deadlock',

@@ -23,8 +23,9 @@ import {
 import type { ClusterFlags } from '../connection-options.ts';
 import { sayElsewhere, sayNearNames } from '../elsewhere.ts';
 import { refusePart } from '../lock-server/refuse-part.ts';
+import { cmd } from '../output/command-line.ts';
 import { counted } from '../output/mode-text.ts';
-import { printable, shellWord } from '../output/text.ts';
+import { printable } from '../output/text.ts';
 import { mayHoldFor, partyText, seconds } from '../repair/session-text.ts';
 import { say } from '../stderr.ts';
 import type { Locks, Loser } from './with-locks.ts';
@@ -128,7 +129,7 @@ export function leaseLocks(cluster: Cluster, flags: ClusterFlags): Locks {
       const { record, holder } = await findHolder(workshop, lease, attempt);
       const held = record ? holderIds(record) : [];
       return {
-        ...{ record, title: name, argument: shellWord(name) },
+        ...{ record, title: name, argument: [name] },
         hearing:
           'The holder sees the request at once if it watches the lock, which it does after a second.',
         ask: (reason, holders) =>
@@ -185,7 +186,7 @@ function warning({ entry, session }: Holder, namespace: string): string {
     return `WARNING: this is a steal. The holder renewed ${seconds(session.renewedAgo ?? 0)} ago, and may live. If so, it continues until it notices: at once if it watches the lock, else at its next renewal, within ${seconds(session.ttl / 3)}; later if it is paused or cut off. Until then two processes are at work, and only the fencing token protects what they write to.`;
   }
   const left = mayHoldFor(session);
-  const all = `To free all that it holds: leasehold revoke ${entry.session} -n ${namespace}`;
+  const all = `To free all that it holds: ${cmd`leasehold revoke ${entry.session} -n ${namespace}`}`;
   return left === 0
     ? `Its process is dead, paused or cut off, and has lost its locks by its own clock. Waiters free them without help. ${all}`
     : `Its process is dead, paused or cut off. If it is not dead, it may continue for another ${seconds(left)}, and only the fencing token protects what it and the next holder write to. ${all}`;

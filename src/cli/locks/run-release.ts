@@ -2,6 +2,7 @@ import { pause } from '../../base/clock.ts';
 import type { Entry } from '../../formats/entry.ts';
 import { checkReason, metadataOf } from '../../formats/metadata.ts';
 import { EXIT } from '../exit-codes.ts';
+import { cmd } from '../output/command-line.ts';
 import { counted } from '../output/mode-text.ts';
 import { repair, type RepairRun } from '../repair/repair-run.ts';
 import { partyText, sessionResult, sessionText } from '../repair/session-text.ts';
@@ -69,7 +70,7 @@ async function ask(
   else if (kept.length === 0) run.line('It was released.');
   else {
     run.line(
-      `After ${String(PATIENCE_MS / 1_000)}s it is still held by ${kept.join(', ')}. What else you can do: leasehold describe ${lock.argument} -n ${run.namespace}`,
+      `After ${String(PATIENCE_MS / 1_000)}s it is still held by ${kept.join(', ')}. What else you can do: ${cmd`leasehold describe ${lock.argument} -n ${run.namespace}`}`,
     );
   }
   await run.report({ result: 'asked', asked, kept, eventWritten });

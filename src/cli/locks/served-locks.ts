@@ -29,10 +29,11 @@ import { openForServers, type ClusterFlags } from '../connection-options.ts';
 import { EXIT } from '../exit-codes.ts';
 import { sayElsewhere } from '../elsewhere.ts';
 import { podOf } from '../lock-server/pod-of.ts';
+import { cmd } from '../output/command-line.ts';
 import { counted } from '../output/mode-text.ts';
 import { serverPods } from '../output/server-pods.ts';
 import { serverTroubles } from '../output/server-troubles.ts';
-import { printable, shellWord } from '../output/text.ts';
+import { printable } from '../output/text.ts';
 import { say } from '../stderr.ts';
 import type { Command, Locks, Loser } from './with-locks.ts';
 
@@ -60,7 +61,7 @@ export async function withServer(
   const { service } = serviceNames(name);
   if (!foundBy(await api.get(service), `lock server ${name}`)) {
     say(
-      `no lock server ${printable(name)} in namespace ${namespace}; 'leasehold ls --kind server' lists them`,
+      `no lock server ${printable(name)} in namespace ${namespace}; to list them: ${cmd`leasehold ls --kind server -n ${namespace}`}`,
     );
     return EXIT.noSuchName;
   }
@@ -84,7 +85,7 @@ export async function withServer(
     members.map(({ session }) => session),
   );
   const words = [command, ...(lock === undefined ? [] : [lock]), '--server', name, ...options];
-  const inPod = pod === undefined ? [] : [pod, '-n', namespace, '--', 'leasehold', ...words];
+  const inPod = pod && cmd`kubectl exec ${pod} -n ${namespace} -- leasehold ${words}`;
   // Before the client closes, which takes a moment.
   say(printable(unreachable(name, troubles, inPod)));
   return EXIT.unreachable;
@@ -93,13 +94,13 @@ export async function withServer(
 function unreachable(
   name: string,
   troubles: readonly { readonly address: string; readonly trouble: string | undefined }[],
-  inPod: readonly string[],
+  inPod: string | undefined,
 ): string {
   if (troubles.length === 0) {
     return `the servers of ${name} are taking over from one that has ended: run this again in some seconds`;
   }
   const why = serverTroubles(troubles).join('; ');
-  const command = inPod.length === 0 ? '' : `: kubectl exec ${inPod.map(shellWord).join(' ')}`;
+  const command = inPod ? `: ${inPod}` : '';
   return `${name} cannot be reached from here (${why}); from outside of a cluster its Pods often cannot: then run this in a Pod${command}`;
 }
 
@@ -133,7 +134,7 @@ function servedLocks(
         end() {
           if (locks.length < total && most !== Infinity) {
             say(
-              `these are the first ${String(locks.length)} of ${String(total)} locks; for all of them: leasehold ls --server ${shellWord(server.name)} | less`,
+              `these are the first ${String(locks.length)} of ${String(total)} locks; for all of them: ${cmd`leasehold ls --server ${server.name} -n ${namespace}`} | less`,
             );
           }
           if (recovering.length > 0) {
@@ -207,7 +208,7 @@ function servedLocks(
       return {
         record,
         title: `${name} of server ${server.name}`,
-        argument: `${shellWord(name)} --server ${shellWord(server.name)}`,
+        argument: [name, '--server', server.name],
         hearing: 'The holder sees the request at once.',
         async ask(reason, holders) {
           const asked: string[] = [];

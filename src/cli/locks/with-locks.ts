@@ -82,7 +82,7 @@ export interface HeldLock {
   /** Its name for people, with that of its lock server. */
   readonly title: string;
   /** Its name in a command line, with the flag for its lock server. */
-  readonly argument: string;
+  readonly argument: readonly string[];
   /** Undefined if nobody holds it or waits for it. */
   readonly record:
     Pick<LockFacts, 'holders' | 'queue' | 'unreadableHolders' | 'served'> | undefined;

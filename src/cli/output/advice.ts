@@ -1,7 +1,8 @@
 import type { EntryView, HolderView, LockServerView, LockView, View } from '../../inspect/views.ts';
+import { cmd } from './command-line.ts';
 import type { Surroundings } from './description.ts';
 import { serverPods } from './server-pods.ts';
-import { durationText, printable, shellWord } from './text.ts';
+import { durationText, printable } from './text.ts';
 
 /** Nobody needs advice about a wait that is shorter. */
 const SHORT_WAIT_SECONDS = 10;
@@ -31,7 +32,7 @@ export function advice(view: View, { restarted, deadlock }: Known = {}): Advice[
         : view.state === 'led'
           ? [
               'To let another candidate lead, for example if the work hangs:',
-              { command: `leasehold resign ${shellWord(view.name)} -n ${view.namespace}` },
+              { command: cmd`leasehold resign ${view.name} -n ${view.namespace}` },
               'If the leader does not react, delete its Pod.',
             ]
           : [];
@@ -43,7 +44,7 @@ export function advice(view: View, { restarted, deadlock }: Known = {}): Advice[
         : view.paused
           ? [
               'Somebody has paused it. To let it run again:',
-              { command: `leasehold resume ${shellWord(view.name)} -n ${view.namespace}` },
+              { command: cmd`leasehold resume ${view.name} -n ${view.namespace}` },
             ]
           : [];
     case 'State':
@@ -60,7 +61,6 @@ export function advice(view: View, { restarted, deadlock }: Known = {}): Advice[
 }
 
 function serverAdvice({ name, namespace, state, servers }: LockServerView): Advice[] {
-  const word = `${shellWord(name)} -n ${namespace}`;
   if (servers.length === 0) {
     const { show } = serverPods(name, namespace);
     return ['Applications wait until a server runs. See why its Pods do not:', { command: show }];
@@ -68,7 +68,7 @@ function serverAdvice({ name, namespace, state, servers }: LockServerView): Advi
   if (state !== 'serving') {
     return ['Nothing, if a server has just ended: the others take over within seconds.'];
   }
-  return ['To see its locks:', { command: `leasehold ls --server ${word}` }];
+  return ['To see its locks:', { command: cmd`leasehold ls --server ${name} -n ${namespace}` }];
 }
 
 function lockAdvice(view: LockView): Advice[] {
@@ -76,7 +76,7 @@ function lockAdvice(view: LockView): Advice[] {
   if (view.server !== undefined) return servedAdvice(view);
   const [unreadable] = view.unreadableHolders;
   if (unreadable !== undefined) {
-    const command = `leasehold release ${shellWord(lease)} --force --attempt ${shellWord(unreadable)} -n ${namespace}`;
+    const command = cmd`leasehold release ${lease} --force --attempt ${unreadable} -n ${namespace}`;
     const holder = view.probableHolders.find(({ attempt }) => attempt === unreadable);
     if (holder?.sessionState !== 'live') {
       return [
@@ -119,7 +119,7 @@ function lockAdvice(view: LockView): Advice[] {
     case 'missing':
       return [
         `A waiter passes it on ${durationText(holder.ttlSeconds)} after it has found the session missing. To do it now, if the process is gone:`,
-        { command: `leasehold release ${shellWord(lease)} --force -n ${namespace}` },
+        { command: cmd`leasehold release ${lease} --force -n ${namespace}` },
       ];
     default:
       return limitAdvice(view) ?? patienceAdvice(view);
@@ -151,7 +151,7 @@ function idleAdvice({ queue, permits, namespace }: LockView): Advice[] {
   const { pod, process, session } = first;
   return [
     `Nobody holds it, and ${printable(process ?? session)} does not take it. Its log says why:`,
-    ...(pod === null ? [] : [{ command: `kubectl logs ${shellWord(pod)} -n ${namespace}` }]),
+    ...(pod === null ? [] : [{ command: cmd`kubectl logs ${pod} -n ${namespace}` }]),
   ];
 }
 
@@ -177,7 +177,7 @@ function limitAdvice({ permits, queue, lease, namespace }: LockView): Advice[] |
   return [
     'The next in the queue wants more permits than there are. If by mistake:',
     {
-      command: `leasehold resize ${shellWord(lease)} --permits ${String(wanted)} -n ${namespace}`,
+      command: cmd`leasehold resize ${lease} --permits ${String(wanted)} -n ${namespace}`,
     },
   ];
 }
@@ -196,17 +196,17 @@ function patienceAdvice(view: LockView): Advice[] {
       revocation(session, namespace, true),
     ];
   }
-  const lock = `${words(view)} -n ${namespace}`;
+  const lock = [...words(view), '-n', namespace];
   return [
     `${printable(process ?? session)} holds it. If it should have released it by now:`,
     releaseRequested === null
       ? 'Ask it. It decides itself, so nothing can go wrong:'
       : 'It was asked to release it, and decides itself. To ask again:',
-    { command: `leasehold release ${lock} --ask` },
+    { command: cmd`leasehold release ${lock} --ask` },
     'Or replace its process. All its locks are free when it has ended:',
     ending(slowest, namespace),
     'Or take this lock from it. If it lives, two processes work until it notices:',
-    { command: `leasehold release ${lock} --force` },
+    { command: cmd`leasehold release ${lock} --force` },
   ];
 }
 
@@ -216,18 +216,16 @@ function ending(
 ): Advice {
   return pod === null
     ? `end it on ${printable(process ?? session)}.`
-    : { command: `kubectl delete pod ${shellWord(pod)} -n ${namespace}` };
+    : { command: cmd`kubectl delete pod ${pod} -n ${namespace}` };
 }
 
 /** The lock on a command line. */
-function words({ name, lease, server }: LockView): string {
-  return server === undefined
-    ? shellWord(lease)
-    : `${shellWord(name)} --server ${shellWord(server)}`;
+function words({ name, lease, server }: LockView): string[] {
+  return server === undefined ? [lease] : [name, '--server', server];
 }
 
 /** @param isSilent - whether it is known already that it does not renew */
 function revocation(session: string, namespace: string, isSilent = false): Advice {
-  const now = isSilent ? ' --now' : '';
-  return { command: `leasehold revoke ${shellWord(session)}${now} -n ${namespace}` };
+  const now = isSilent ? ['--now'] : [];
+  return { command: cmd`leasehold revoke ${session} ${now} -n ${namespace}` };
 }

@@ -13,7 +13,6 @@ import type {
   View,
 } from '../../inspect/views.ts';
 import type { Trouble } from '../doctor/finding.ts';
-import { toType } from '../invocation.ts';
 import { advice } from './advice.ts';
 import { hangingLines } from '../wrapped.ts';
 import { scheduleState, stateCell } from './listing.ts';
@@ -87,7 +86,7 @@ export function* description(
   yield paintStdout('bold', 'What to do');
   for (const item of todo) {
     if (typeof item === 'string') yield* hangingLines('  ', item, width);
-    else yield `  ${toType(item.command)}`;
+    else yield `  ${item.command}`;
   }
 }
 

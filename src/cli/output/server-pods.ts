@@ -1,4 +1,4 @@
-import { shellWord } from './text.ts';
+import { cmd } from './command-line.ts';
 
 /**
  * Commands that show and add the Pods of a lock server, as the Helm chart labels them. `leasehold server` is no help there:
@@ -8,9 +8,9 @@ export function serverPods(
   server: string,
   namespace: string,
 ): { readonly show: string; readonly add: string } {
-  const which = `-n ${namespace} -l leasehold.dev/server=${shellWord(server)}`;
+  const which = ['-n', namespace, '-l', `leasehold.dev/server=${server}`];
   return {
-    show: `kubectl get deployments,pods ${which}`,
-    add: `kubectl scale deployment ${which} --replicas=3`,
+    show: cmd`kubectl get deployments,pods ${which}`,
+    add: cmd`kubectl scale deployment ${which} --replicas=3`,
   };
 }

@@ -75,7 +75,7 @@ export class RepairRun {
   ): Promise<number> {
     this.complain(text);
     await sayNearNames(words[1], kind, this.cluster);
-    await sayOtherNamespaces(words, this.cluster, this.#flags);
+    await sayOtherNamespaces(words, this.cluster);
     return EXIT.noSuchName;
   }
 

@@ -11,8 +11,9 @@ import {
   type ShownJob,
 } from '../../schedule/pause-and-trigger.ts';
 import { EXIT } from '../exit-codes.ts';
+import { cmd } from '../output/command-line.ts';
 import { pauseText } from '../output/schedule-lines.ts';
-import { durationText, shellWord } from '../output/text.ts';
+import { durationText } from '../output/text.ts';
 import type { RepairFlags } from './options.ts';
 import { repair, type RepairRun } from './repair-run.ts';
 
@@ -52,8 +53,8 @@ export function runPause(name: string, flags: PauseFlags, isPause: boolean): Pro
     if (change === 'missing') return gone(run, name);
     run.line(
       isPause
-        ? `Job ${name} is paused. To resume it: leasehold resume ${shellWord(name)} -n ${run.namespace}`
-        : `Job ${name} is resumed. To run it now: leasehold trigger ${shellWord(name)} -n ${run.namespace}`,
+        ? `Job ${name} is paused. To resume it: ${cmd`leasehold resume ${name} -n ${run.namespace}`}`
+        : `Job ${name} is resumed. To run it now: ${cmd`leasehold trigger ${name} -n ${run.namespace}`}`,
     );
     const eventWritten = await run.note(record.lease, {
       type: 'Normal',
@@ -90,7 +91,7 @@ export function runTrigger(name: string, flags: RepairFlags): Promise<number> {
     const outcome = await awaitRun(run.workshop, lease, request);
     if (outcome.kind === 'not-begun') {
       run.complain(
-        `no process has begun the run within a minute, and none will: check whether one is up that runs job ${name} with a leasehold newer than 0.1.0, and whether another run goes on: leasehold describe ${shellWord(name)} -n ${run.namespace}`,
+        `no process has begun the run within a minute, and none will: check whether one is up that runs job ${name} with a leasehold newer than 0.1.0, and whether another run goes on: ${cmd`leasehold describe ${name} -n ${run.namespace}`}`,
       );
       await run.report({ result: 'not-begun', eventWritten });
       return EXIT.timeout;

@@ -12,6 +12,7 @@ import {
 } from '../../recovery/repair/resign.ts';
 import type { Notice } from '../../cluster/kubernetes-events.ts';
 import { EXIT } from '../exit-codes.ts';
+import { cmd } from '../output/command-line.ts';
 import type { RepairFlags } from './options.ts';
 import { repair, type RepairRun } from './repair-run.ts';
 import { seconds } from './session-text.ts';
@@ -84,7 +85,7 @@ async function decide(
       ? 'it has renewed since, so its work is still ending, or its library does not know the request'
       : 'it has not renewed since, so it is paused or cut off, or dead and soon succeeded';
     run.complain(
-      `${old} still leads election ${name}: ${why}. The request stands; kubectl annotate lease ${term.lease.metadata.name} -n ${run.namespace} ${RESIGN_ANNOTATION}- takes it back`,
+      `${old} still leads election ${name}: ${why}. The request stands; to take it back: ${cmd`kubectl annotate lease ${term.lease.metadata.name} -n ${run.namespace} ${RESIGN_ANNOTATION}-`}`,
     );
     return EXIT.timeout;
   }

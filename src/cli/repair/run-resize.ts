@@ -9,8 +9,8 @@ import {
   type ShownSemaphore,
 } from '../../lock/resize.ts';
 import { counted } from '../output/mode-text.ts';
-import { shellWord } from '../output/text.ts';
 import { refusePart } from '../lock-server/refuse-part.ts';
+import { cmd } from '../output/command-line.ts';
 import type { RepairFlags } from './options.ts';
 import { repair, type RepairRun } from './repair-run.ts';
 
@@ -73,7 +73,7 @@ async function change(run: RepairRun, semaphore: ShownSemaphore, permits: number
 
 function show(run: RepairRun, semaphore: ShownSemaphore, permits: number): void {
   const { name, record, stated, limit } = semaphore;
-  const back = `leasehold resize ${shellWord(name.original)} --permits ${String(limit)} -n ${run.namespace}`;
+  const back = cmd`leasehold resize ${name.original} --permits ${String(limit)} -n ${run.namespace}`;
   run.line(`Semaphore ${name.original} in namespace ${run.namespace}`);
   const byHolders = record?.holders.length === 1 ? 'holder' : 'holders';
   run.facts([

@@ -1,0 +1,128 @@
+import { shellWord } from './text.ts';
+
+/**
+ * Builds every command that the CLI or the dashboard suggests. A pasted command must reach the cluster that its advice is
+ * about, so each one gets the connection flags of this process. The browser uses this module too.
+ */
+
+/** What selects the cluster and the user. These are names and paths only, never credentials. */
+export interface Connection {
+  readonly kubeconfig?: string | undefined;
+  readonly context?: string | undefined;
+  readonly cluster?: string | undefined;
+  readonly user?: string | undefined;
+  readonly as?: string | undefined;
+  readonly asGroup?: string | readonly string[] | undefined;
+  readonly asUid?: string | undefined;
+  readonly requestTimeout?: string | undefined;
+}
+
+/** How the user started this process. */
+export interface Invocation {
+  /** `leasehold`, `npx leasehold` or `kubectl leasehold`. */
+  readonly program: string;
+  readonly connection: Connection;
+}
+
+type Flags = Readonly<Partial<Record<keyof Connection, string>>>;
+
+const CLUSTER_FLAGS = {
+  kubeconfig: '--kubeconfig',
+  context: '--context',
+  cluster: '--cluster',
+  user: '--user',
+  requestTimeout: '--request-timeout',
+} as const;
+
+/** leasehold has the same flags as kubectl. */
+const KUBECTL_FLAGS: Required<Flags> = {
+  ...CLUSTER_FLAGS,
+  as: '--as',
+  asGroup: '--as-group',
+  asUid: '--as-uid',
+};
+
+const HELM_FLAGS: Flags = {
+  kubeconfig: '--kubeconfig',
+  context: '--kube-context',
+  as: '--kube-as-user',
+  asGroup: '--kube-as-group',
+};
+
+let current: Invocation = { program: 'leasehold', connection: {} };
+
+export function invocation(): Invocation {
+  return current;
+}
+
+export function setInvocation(changes: Partial<Invocation>): void {
+  current = { ...current, ...changes };
+}
+
+/** A list stands for several words. */
+type Argument = string | readonly string[];
+
+/**
+ * Template tag for a command of leasehold or kubectl. Quotes each argument and adds the connection flags.
+ *
+ * In a sentence, put the command after a colon, and end it with a semicolon or the end of the text: `wrapped` then keeps it
+ * on one line.
+ */
+export function cmd(literals: TemplateStringsArray, ...values: readonly Argument[]): string {
+  // A command that impersonates somebody itself cannot do so twice.
+  const impersonates = literals.some((text) => text.includes(' --as '));
+  const flags = flagText(impersonates ? CLUSTER_FLAGS : KUBECTL_FLAGS);
+  // What follows `--` runs in a Pod, with the credentials of that Pod.
+  const inPod = literals.findIndex((text) => text.includes(' -- '));
+  const text = interpolate(
+    literals.map((one, index) =>
+      index === inPod ? one.replace(' -- ', () => `${flags} -- `) : one,
+    ),
+    values,
+  );
+  return text.replace(/^leasehold /, `${current.program} `) + (inPod === -1 ? flags : '');
+}
+
+/** Like {@link cmd}, for Helm. Undefined if Helm has no flag for a part of the connection, and so might use another one. */
+export function helmCmd(
+  literals: TemplateStringsArray,
+  ...values: readonly Argument[]
+): string | undefined {
+  const { cluster, user, asUid } = current.connection;
+  if ((cluster ?? user ?? asUid) !== undefined) return undefined;
+  return interpolate(literals, values) + flagText(HELM_FLAGS);
+}
+
+/** The library does not know the flags. If one of its messages suggests a command, it does so at the end, without quotes. */
+const LIBRARY_COMMAND = /: (?:leasehold|kubectl) [\w./ -]+$/;
+
+/** Adds the connection flags to the command that an error of the library suggests. */
+export function withConnectionFlags(message: string): string {
+  const flags = flagText(KUBECTL_FLAGS);
+  return LIBRARY_COMMAND.test(message) && !message.endsWith(flags) ? message + flags : message;
+}
+
+function interpolate(literals: readonly string[], values: readonly Argument[]): string {
+  const words = (value: Argument = []): string[] => [value].flat().map(quoted);
+  return literals
+    .map((literal, index) => {
+      const next = words(values[index]);
+      const isEmptyList = index < values.length && next.length === 0;
+      return isEmptyList ? literal.trimEnd() : literal + next.join(' ');
+    })
+    .join('');
+}
+
+/** With a leading space, unless it is empty. */
+function flagText(flags: Flags): string {
+  return (Object.entries(flags) as [keyof Connection, string][])
+    .flatMap(([key, flag]) =>
+      [current.connection[key] ?? []].flat().map((value) => ` ${flag} ${quoted(value)}`),
+    )
+    .join('');
+}
+
+/** Paths, selectors, email addresses and the names of EKS contexts need no quotes. */
+function quoted(value: string): string {
+  return /^[\w./][\w./:@=-]*$/.test(value) ? value : shellWord(value);
+}
