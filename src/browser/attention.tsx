@@ -7,7 +7,7 @@ import { Age, Command, State } from './parts.tsx';
 import { hashOf } from './route.ts';
 import { inPlace, matcherOf, slowest } from './shown-rows.ts';
 import { isPointing, useOver } from './hooks.ts';
-import { connection, now, query, rows, setting, troubles } from './store.ts';
+import { clock, connection, now, query, rows, setting, troubles } from './store.ts';
 import { clockText, numberText, spanText } from './times.ts';
 
 const MOST_AT_FIRST = 20;
@@ -64,7 +64,17 @@ function Calm() {
   const { state, since } = connection.value;
   if (state === 'waiting') return <p class="calm">Reading the Leases …</p>;
   if (state !== 'live') {
-    return <p class="calm">Unknown since {clockText(since, now.value)}.</p>;
+    return <p class="calm">Unknown since {clockText(since, clock.value)}.</p>;
+  }
+  const { namespace, isNamespaceMissing } = setting.value ?? {};
+  // If a Lease has appeared, somebody has created the namespace meanwhile.
+  if (isNamespaceMissing && rows.value.size === 0) {
+    return (
+      <p class="calm">
+        <State tone="warn">{`Namespace ${namespace ?? ''} does not exist.`}</State> Check -n and the
+        context.
+      </p>
+    );
   }
   const seconds = Math.max(0, Math.round((now.value - since) / 1_000));
   const slow = slowest(rows.value, now.value);

@@ -20,13 +20,13 @@ import { listed, printable } from '../cli/output/text.ts';
 import { useAnswer } from './hooks.ts';
 import { Age, Command, Facts, Moment, State } from './parts.tsx';
 import { request, requestAbout } from './requests.ts';
-import { now } from './store.ts';
+import { isLive, now, target } from './store.ts';
 import { withClockTimes } from './times.ts';
 
 /** What the dialog is about. Undefined while none is open. */
 const asked = signal<Action | undefined>(undefined);
 
-/** Opens the dialog. Disabled for users who lack the role, with its name. */
+/** Opens the dialog. Disabled while the page is out of date, and for users who lack the role, with its name. */
 export function ActionButton({
   action,
   isMain = false,
@@ -40,7 +40,7 @@ export function ActionButton({
       <button
         type="button"
         class={isMain ? 'main' : ''}
-        disabled={forbidden !== undefined}
+        disabled={forbidden !== undefined || !isLive.value}
         onClick={() => (asked.value = action)}
       >
         {printable(label)}
@@ -94,6 +94,9 @@ function Asking({ first }: { first: Action }) {
       <h2 id="asking">
         {first.label} <small>{printable(action.target)}</small>
       </h2>
+      <p class="scope">
+        In <b>{target.value.context}</b> as {target.value.user} · namespace {action.namespace}
+      </p>
       <form
         id="asked"
         onSubmit={(event) => {
@@ -108,8 +111,8 @@ function Asking({ first }: { first: Action }) {
             all={action.choices}
             chosen={action.target}
             isBusy={isBusy && question !== undefined}
-            choose={({ target, lock, waitsFor }) =>
-              setAction({ ...action, target, lock, waitsFor })
+            choose={({ target: pod, lock, waitsFor }) =>
+              setAction({ ...action, target: pod, lock, waitsFor })
             }
           />
         )}

@@ -1,6 +1,10 @@
 import { useEffect, useRef } from 'preact/hooks';
-import { connection, now, query, route, setting } from './store.ts';
+import { printable } from '../cli/output/text.ts';
+import { clock, connection, link, query, route, setting, target } from './store.ts';
 import { clockText } from './times.ts';
+
+const AFTER_LOGIN =
+  'After you log in, the page recovers within 5 minutes, or at once if you restart the dashboard.';
 
 export function Header() {
   const field = useRef<HTMLInputElement>(null);
@@ -14,16 +18,20 @@ export function Header() {
     addEventListener('keydown', press);
     return () => removeEventListener('keydown', press);
   }, []);
-  const { cluster = '', namespace = null } = setting.value ?? {};
+  const { cluster = '', server = '', namespace = null } = setting.value ?? {};
+  const { context, user } = target.value;
   return (
     <header>
       <a class="brand" href="#/">
         <img src="/icon.svg" alt="" width="20" height="20" />
         leasehold
       </a>
-      <span class="scope" title={cluster}>
-        {setting.value && (namespace === null ? 'all namespaces' : `namespace ${namespace}`)}
-      </span>
+      {setting.value && (
+        <span class="scope" title={`${cluster}: ${server}`}>
+          <b>{context}</b> as {user} ·{' '}
+          {namespace === null ? 'all namespaces' : `namespace ${namespace}`}
+        </span>
+      )}
       <input
         ref={field}
         type="search"
@@ -48,14 +56,17 @@ export function Header() {
 
 function Connection() {
   const { state, since, why } = connection.value;
-  const clock = state === 'live' || state === 'waiting' ? '' : clockText(since, now.value);
+  const time = state === 'live' || state === 'waiting' ? '' : clockText(since, clock.value);
+  const reason = printable(`${why.charAt(0).toUpperCase()}${why.slice(1)}.`);
   const [tone, word, more] = {
     waiting: ['quiet', 'Connecting', ''],
     live: ['good', 'Live', ''],
-    blind: ['quiet', `Unknown since ${clock}`, `The API server does not answer (${why}).`],
+    blind: link.value.needsLogin
+      ? ['warn', 'Log in again', `${reason} ${AFTER_LOGIN}`]
+      : ['warn', `Unknown since ${time}`, reason],
     lost: [
-      'quiet',
-      `Unknown since ${clock}`,
+      'warn',
+      `Unknown since ${time}`,
       'The program that shows this page does not answer. If it has ended, start it again.',
     ],
   }[state] as [string, string, string];
@@ -64,7 +75,11 @@ function Connection() {
       <span class={`state ${tone} connection`} role="status">
         {word}
       </span>
-      {more !== '' && <p class="outage">{more} What you see is from then.</p>}
+      {more !== '' && (
+        <p class="outage">
+          <b>This page is out of date: it shows the state at {time}.</b> {more}
+        </p>
+      )}
     </>
   );
 }

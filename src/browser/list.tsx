@@ -163,7 +163,17 @@ function Table({ isNear }: { isNear: boolean }) {
 function Nothing() {
   const kind = chosen.value && KINDS[chosen.value][1];
   if (!isSearch.value) {
-    return <p class="calm">{kind ? `${kind}: none.` : 'No lock, election or job is in use.'}</p>;
+    if (kind) return <p class="calm">{kind}: none.</p>;
+    const { namespace, isNamespaceMissing } = setting.value ?? {};
+    return (
+      <p class="calm">
+        No lock, election or job is in use.
+        {/* Most users may not read namespaces, so a mistyped name is not always detected. */}
+        {namespace &&
+          !isNamespaceMissing &&
+          ` If you expected some, check the name of namespace ${namespace}.`}
+      </p>
+    );
   }
   if (kind && matching.value.length > 0) return <p class="calm">{kind}: no match.</p>;
   return (

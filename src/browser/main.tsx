@@ -1,3 +1,4 @@
+import { effect } from '@preact/signals';
 import { render } from 'preact';
 import { keyOf } from '../cli/dashboard/messages.ts';
 import { Attention } from './attention.tsx';
@@ -5,13 +6,12 @@ import { Dialog } from './dialog.tsx';
 import { Header } from './header.tsx';
 import { List } from './list.tsx';
 import { PanelPart } from './panel-part.tsx';
-import { connection, isRead, listen, route } from './store.ts';
+import { isLive, isRead, listen, route, shownName, target } from './store.ts';
 import { SubjectPage } from './subject-page.tsx';
 
 function App() {
   const shown = route.value;
-  const { state } = connection.value;
-  const isOld = state === 'blind' || state === 'lost';
+  const isOld = isRead.value && !isLive.value;
   return (
     <>
       <Header />
@@ -37,6 +37,13 @@ function App() {
   );
 }
 
+// The entrance adds a query, which does not belong in links that people share.
+if (location.search !== '') history.replaceState(null, '', `/${location.hash}`);
+effect(() => {
+  const { context, user } = target.value;
+  const parts = [shownName.value, context && `${context} as ${user}`, 'leasehold'];
+  document.title = parts.filter(Boolean).join(' · ');
+});
 // The first answer is on its way while the page is drawn.
 listen();
 render(<App />, document.body);

@@ -1,4 +1,4 @@
-import { computed, signal } from '@preact/signals';
+import { batch, computed, signal } from '@preact/signals';
 import {
   keyOf,
   type Link,
@@ -9,6 +9,9 @@ import {
   type Surroundings,
   type Trouble,
 } from '../cli/dashboard/messages.ts';
+import { setInvocation } from '../cli/output/command-line.ts';
+import { printable } from '../cli/output/text.ts';
+import { subscribe } from './news-stream.ts';
 import { changed, type Rows } from './shown-rows.ts';
 import { routeOf } from './route.ts';
 
@@ -27,9 +30,11 @@ export const around = signal<Surroundings | undefined>(undefined);
 /** Increases when the page of the subject that is shown has changed. */
 export const revision = signal(0);
 /** The clock of the API server, every second: milliseconds since the epoch. */
-export const now = signal(Date.now());
+export const clock = signal(Date.now());
+/** The name of the subject that is shown, for the title of the window. */
+export const shownName = signal<string | undefined>(undefined);
 
-const link = signal<Link>({ works: true, since: null, why: '' });
+export const link = signal<Link>({ works: true, since: null, why: '' });
 /** Whether the Leases have arrived. Until then, nothing can be said about them. */
 export const isRead = signal(false);
 /** What needs attention, by the key of each subject that it is about. */
@@ -49,8 +54,8 @@ export const connection = computed(
     const { works, since, why } = link.value;
     const heard = heardAt.value;
     if (heard === undefined)
-      return { state: isOpen.value ? 'waiting' : 'lost', since: now.value, why: '' };
-    if (!isOpen.value || now.value - heard > SILENCE_MS)
+      return { state: isOpen.value ? 'waiting' : 'lost', since: clock.value, why: '' };
+    if (!isOpen.value || clock.value - heard > SILENCE_MS)
       return { state: 'lost', since: heard, why: '' };
     return works
       ? { state: 'live', since: heard, why }
@@ -58,8 +63,28 @@ export const connection = computed(
   },
 );
 
+export const isLive = computed(() => connection.value.state === 'live');
+
+/** The time that ages refer to. It stops while the page is out of date, or living processes would seem to stop renewing. */
+export const now = computed(() => (isLive.value ? clock.value : connection.value.since));
+
+/** Which cluster the page shows and changes, and as whom. Empty until that is known. */
+export const target = computed((): { readonly context: string; readonly user: string } => {
+  if (!setting.value) return { context: '', user: '' };
+  const { invocation, server, user } = setting.value;
+  const { context = server, cluster } = invocation.connection;
+  return {
+    context: printable(cluster === undefined ? context : `${context}, cluster ${cluster}`),
+    user: printable(user ?? 'unknown user'),
+  };
+});
+
 function take(message: Message): void {
-  if (message.setting) setting.value = message.setting;
+  isOpen.value = true;
+  if (message.setting) {
+    setInvocation(message.setting.invocation);
+    setting.value = message.setting;
+  }
   if (message.panel) panel.value = message.panel;
   if (message.troubles) troubles.value = message.troubles;
   if (message.news) hear(message.news);
@@ -67,9 +92,11 @@ function take(message: Message): void {
 
 function hear(news: News): void {
   offset = news.at - Date.now();
-  now.value = news.at;
-  heardAt.value = news.at;
-  link.value = news.link;
+  batch(() => {
+    clock.value = news.at;
+    heardAt.value = news.at;
+    link.value = news.link;
+  });
   rows.value = changed(rows.value, news);
   isRead.value = true;
   const shown = route.value;
@@ -82,28 +109,26 @@ function hear(news: News): void {
   if (isTouched) revision.value += 1;
 }
 
-/** Listens as long as the page can be seen: browsers allow few connections, and hidden pages need none. */
+/** Listens as long as the page can be seen: the browser may freeze a hidden page, which then could not serve the others. */
 export function listen(): void {
-  let source: EventSource | undefined;
+  let subscription: AbortController | undefined;
   const update = (): void => {
     if (document.hidden) {
-      source?.close();
-      source = undefined;
+      subscription?.abort();
+      subscription = undefined;
       heardAt.value = undefined;
       return;
     }
-    if (source) return;
-    source = new EventSource('/news');
+    if (subscription) return;
+    subscription = new AbortController();
     isOpen.value = true;
-    source.onopen = () => (isOpen.value = true);
-    source.onerror = () => (isOpen.value = false);
-    source.onmessage = ({ data }) => take(JSON.parse(data as string) as Message);
+    subscribe({ received: take, failed: () => (isOpen.value = false) }, subscription.signal);
   };
   document.addEventListener('visibilitychange', update);
   addEventListener('hashchange', () => {
     route.value = routeOf(location.hash);
     scrollTo(0, 0);
   });
-  setInterval(() => (now.value = Date.now() + offset), 1_000);
+  setInterval(() => (clock.value = Date.now() + offset), 1_000);
   update();
 }

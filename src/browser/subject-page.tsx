@@ -18,7 +18,7 @@ import { ActionButton } from './dialog.tsx';
 import { useAnswer } from './hooks.ts';
 import { Command, Facts, Moment, Section, State } from './parts.tsx';
 import { requestAbout } from './requests.ts';
-import { around, now, revision, rows, setting, troubles } from './store.ts';
+import { around, now, revision, rows, setting, shownName, troubles } from './store.ts';
 import { Timeline } from './timeline.tsx';
 import { clockText } from './times.ts';
 import { ViewOf } from './views.tsx';
@@ -48,9 +48,9 @@ export function SubjectPage({ shown }: { shown: SubjectId }) {
   useEffect(() => {
     // So that a screen reader begins here.
     heading.current?.focus({ preventScroll: true });
-    document.title = `${printable(name)} · leasehold`;
+    shownName.value = printable(name);
     return () => {
-      document.title = 'leasehold';
+      shownName.value = undefined;
     };
   }, [isRead, name]);
   if (!page) return <p class="calm">Reading …</p>;

@@ -6,6 +6,7 @@ import type { Facts } from '../inspect/facts.ts';
 import { nearNames } from '../inspect/find.ts';
 import { listLeases } from '../inspect/list.ts';
 import { Snapshot } from '../inspect/snapshot.ts';
+import { isNamespaceMissing } from '../inspect/surroundings.ts';
 import { collectionPath } from '../lease/lease-list.ts';
 import { SERVER_ROLE } from '../lock-server/server/service-names.ts';
 import type { ClusterFlags } from './connection-options.ts';
@@ -15,6 +16,15 @@ import { say } from './stderr.ts';
 
 const DEADLINE_MS = 3_000;
 const MOST = 3;
+
+/** A mistyped namespace looks like an empty one. Says nothing to a user who may not read the namespace. */
+export async function sayIfMissing(
+  { transport }: Pick<Cluster, 'transport'>,
+  namespace: string | undefined,
+): Promise<void> {
+  if (namespace === undefined || !(await isNamespaceMissing(transport, namespace))) return;
+  say(`namespace ${namespace} does not exist: check -n and the context`);
+}
 
 /** Suggests similar names of this kind in the namespace. Says nothing to a user who may not list Leases. */
 export async function sayNearNames(

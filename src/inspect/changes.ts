@@ -52,7 +52,7 @@ export class ChangeTracker {
       this.#note(one, Math.max(0, at - (renewalOf(one)?.at ?? at)), before.get(keyOf(one)));
     }
     // Do not report what was overdue before.
-    if (!this.#started) this.#becameLate();
+    if (!this.#started) this.#becameLate(() => true);
     this.#started = true;
   }
 
@@ -93,14 +93,13 @@ export class ChangeTracker {
     this.#known.delete(key);
   }
 
-  /** Nothing was received for a while. Do not report anybody as overdue for that. */
-  resumed(): void {
-    for (const known of this.#known.values()) known.seenAt = this.#clock.now();
-  }
-
-  /** Reports who is overdue. Call it about every second while the watch works. */
-  tick(): void {
-    for (const late of this.#becameLate()) this.#sayOfBeat(late, 'overdue');
+  /**
+   * Reports who is overdue. Call it about every second while the watch works.
+   *
+   * @param isConfirmed - whether a direct read has shown that the renewal is missing, and was not just lost on its way here
+   */
+  tick(isConfirmed: (facts: Facts) => boolean): void {
+    for (const late of this.#becameLate(isConfirmed)) this.#sayOfBeat(late, 'overdue');
   }
 
   /** Keeps the state of a Lease whose last renewal was `ago` milliseconds ago. */
@@ -113,11 +112,12 @@ export class ChangeTracker {
   }
 
   /** Those whose renewal has become overdue since the last call, by what this process has seen. */
-  #becameLate(): Facts[] {
+  #becameLate(isConfirmed: (facts: Facts) => boolean): Facts[] {
     const now = this.#clock.now();
     const late = [...this.#known.values()].filter(({ facts, seenAt, isOverdue }) => {
       const renewal = renewalOf(facts);
-      return renewal !== undefined && !isOverdue && now - seenAt > renewal.every;
+      const isLate = renewal !== undefined && !isOverdue && now - seenAt > renewal.every;
+      return isLate && isConfirmed(facts);
     });
     for (const one of late) one.isOverdue = true;
     return late.map(({ facts }) => facts);

@@ -1,7 +1,6 @@
 import type { Clock, Random } from '../base/clock.ts';
 import { CollectionWatch, type CollectionListener } from '../cluster/collection-watch.ts';
-import type { Requests, Transport } from '../cluster/transport.ts';
-import { ROLE_LABEL } from '../formats/lease.ts';
+import type { Requests } from '../cluster/transport.ts';
 import { collectionPath, collectLeases, listError, type ListScope } from '../lease/lease-list.ts';
 import { asLease } from '../lease/lease-shape.ts';
 import { factsOf, type Facts } from './facts.ts';
@@ -20,7 +19,7 @@ export interface Listed {
  * `API_UNREACHABLE`, `UNAUTHORIZED`, `API_ERROR`
  */
 export async function listLeases(
-  transport: Transport,
+  transport: Requests,
   clock: Clock,
   scope: ListScope,
 ): Promise<Listed> {
@@ -31,22 +30,24 @@ export async function listLeases(
 }
 
 /**
- * Lists Leases together with their sessions. With a selector, it also lists all Leases of
- * leasehold, as the chosen ones refer to them.
+ * Lists Leases together with their sessions. With a selector, it lists all Leases a second time and takes the chosen ones
+ * from that list: a holder in the first list may have released its lock and ended its session before the second.
  *
  * @throws LeaseholdError as {@link listLeases} does
  */
 export async function listSnapshot(
-  transport: Transport,
+  transport: Requests,
   clock: Clock,
   scope: ListScope,
 ): Promise<{ snapshot: Snapshot; chosen: readonly Facts[] }> {
   const chosen = await listLeases(transport, clock, scope);
-  const all =
-    scope.selector === undefined
-      ? chosen
-      : await listLeases(transport, clock, { ...scope, selector: ROLE_LABEL });
-  return { snapshot: new Snapshot(all.facts, all.at), chosen: chosen.facts };
+  if (scope.selector === undefined) {
+    return { snapshot: new Snapshot(chosen.facts, chosen.at), chosen: chosen.facts };
+  }
+  const { facts, at } = await listLeases(transport, clock, { namespace: scope.namespace });
+  const keyOf = ({ namespace, lease }: Facts): string => `${namespace}/${lease}`;
+  const keys = new Set(chosen.facts.map(keyOf));
+  return { snapshot: new Snapshot(facts, at), chosen: facts.filter((one) => keys.has(keyOf(one))) };
 }
 
 export interface FollowListener extends Omit<CollectionListener<Facts>, 'listed'> {
@@ -57,7 +58,8 @@ export interface FollowListener extends Omit<CollectionListener<Facts>, 'listed'
 /**
  * Follows the Leases of a namespace, or of all namespaces, until the signal aborts; see {@link CollectionWatch}.
  *
- * @throws LeaseholdError if the first list fails, or list or watch is forbidden
+ * @throws LeaseholdError if the first list fails, or the first watch is forbidden. A later 403 is an interruption, as an API
+ * server denies all requests for a moment after it has started
  */
 export function follow(
   parts: { requests: Requests; clock: Clock; random: Random },
@@ -66,15 +68,31 @@ export function follow(
   signal: AbortSignal,
 ): Promise<void> {
   const collection = { path: collectionPath(scope.namespace), selector: scope.selector };
-  const watch = new CollectionWatch(parts, collection, (item) => factsOf(asLease(item)), {
-    ...listener,
-    listed: ({ items, serverTime }) =>
-      listener.listed({ facts: items, at: serverTime ?? parts.clock.wall() }),
-    interrupted: (failure, everListed) => {
-      const isForbidden = failure.kind === 'refused' && failure.status === 403;
-      if (isForbidden || !everListed) throw listError(failure, scope, ['list', 'watch']);
-      listener.interrupted(failure, everListed);
+  let hasWatched = false;
+  const requests: Requests = {
+    request: (request) => parts.requests.request(request),
+    close: () => parts.requests.close(),
+    async openWatch(...request) {
+      const opened = await parts.requests.openWatch(...request);
+      hasWatched ||= opened.kind === 'done';
+      return opened;
     },
-  });
+  };
+  const watch = new CollectionWatch(
+    { ...parts, requests },
+    collection,
+    (item) => factsOf(asLease(item)),
+    {
+      ...listener,
+      listed: ({ items, serverTime }) =>
+        listener.listed({ facts: items, at: serverTime ?? parts.clock.wall() }),
+      interrupted: (failure, everListed) => {
+        const isForbidden = failure.kind === 'refused' && failure.status === 403;
+        if ((isForbidden && !hasWatched) || !everListed)
+          throw listError(failure, scope, ['list', 'watch']);
+        listener.interrupted(failure, everListed);
+      },
+    },
+  );
   return watch.run(signal);
 }

@@ -42,6 +42,27 @@ async function locksIn(server: LockServer, partition: number, most: number): Pro
   }
 }
 
+export function entriesOf({ holders, queue }: ToldLock): ToldEntry[] {
+  return [...holders, ...queue];
+}
+
+/**
+ * Of the sessions that these locks name and a later list lacks, those that have left the locks meanwhile: they ended in order,
+ * and must not be shown as dead. Queries the server once for each lock with a missing session.
+ */
+export async function endedMeanwhile(
+  server: LockServer,
+  told: readonly ToldLock[],
+  sessions: ReadonlyMap<string, SessionFacts>,
+): Promise<string[]> {
+  const missingIn = (lock: ToldLock): string[] =>
+    entriesOf(lock).flatMap(({ session }) => (sessions.has(session) ? [] : [session]));
+  const suspect = told.filter((lock) => missingIn(lock).length > 0);
+  const again = await Promise.all(suspect.map(({ lock }) => findServed(server, lock)));
+  const dead = new Set(again.flatMap((lock) => (lock ? missingIn(lock) : [])));
+  return suspect.flatMap(missingIn).filter((session) => !dead.has(session));
+}
+
 /** These locks, together with the sessions of their namespace. */
 export function snapshotOfServed(
   told: readonly ToldLock[],

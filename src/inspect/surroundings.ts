@@ -1,3 +1,4 @@
+import { isMissing } from '../cluster/outcome.ts';
 import type { Transport } from '../cluster/transport.ts';
 import type { SessionFacts } from './facts.ts';
 
@@ -53,6 +54,12 @@ function eventView(event: KubernetesEvent) {
     count: series?.count ?? event.count ?? 1,
     source: event.reportingComponent || event.source?.component || '',
   };
+}
+
+/** False also if the user may not read the namespace. Sends one GET. */
+export async function isNamespaceMissing(transport: Transport, name: string): Promise<boolean> {
+  const path = `/api/v1/namespaces/${name}`;
+  return isMissing(await transport.request({ method: 'GET', path, deadline: DEADLINE_MS }));
 }
 
 interface KubernetesPod {

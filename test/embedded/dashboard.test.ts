@@ -2,13 +2,16 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { request, type IncomingHttpHeaders, type IncomingMessage } from 'node:http';
+import { connect as connectSocket, createServer } from 'node:net';
+import { pipeline } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { chromium, type Browser, type Page } from 'playwright-core';
 import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { runDemo } from '../../demo/demo.ts';
 import { buildPage } from '../../scripts/page.ts';
 import { serveDashboard, type ServedDashboard } from '../../src/cli/dashboard/serve-dashboard.ts';
-import { openCluster } from '../../src/cluster/cluster.ts';
+import { openCluster } from '../../src/cli/open-cluster.ts';
+import { setInvocation } from '../../src/cli/output/command-line.ts';
 import type { Lease } from '../../src/formats/lease.ts';
 import { connect, type Leasehold } from '../../src/index.ts';
 import { ApiServer } from '../../src/testing/index.ts';
@@ -31,9 +34,9 @@ async function client(identity: string): Promise<Leasehold> {
   return leasehold;
 }
 
-async function start(isReadOnly = false): Promise<ServedDashboard> {
+async function start(isReadOnly = false, namespace?: string): Promise<ServedDashboard> {
   const cluster = await openCluster({ kubeconfig: folder('kubeconfig') });
-  return serveDashboard(cluster, { isReadOnly, folder: folder('page') });
+  return serveDashboard(cluster, { isReadOnly, namespace, folder: folder('page') });
 }
 
 /** Opens the page of a lock as a user does: by the search. */
@@ -133,10 +136,14 @@ beforeAll(async () => {
 
 beforeEach(async () => {
   if (isMissing) return undefined;
-  page = await browser.newPage();
+  const context = await browser.newContext();
   // The limit of the test counts.
-  page.setDefaultTimeout(0);
-  return () => page.close();
+  context.setDefaultTimeout(0);
+  page = await context.newPage();
+  return () => {
+    setInvocation({ connection: {} });
+    return context.close();
+  };
 });
 
 describe.skipIf(isMissing)('the dashboard', () => {
@@ -159,6 +166,90 @@ describe.skipIf(isMissing)('the dashboard', () => {
     expect(await page.evaluate('document.cookie')).toBe('');
     const [cookie] = await page.context().cookies();
     expect(cookie).toMatchObject({ httpOnly: true, sameSite: 'Strict' });
+  });
+
+  it('names the context and the user, and puts the context into each command', async () => {
+    await writeLock('invoices', { 'holder.billing': (await hangingPod('billing'))(0) });
+    await open('invoices');
+    await page.locator('header').getByText('leasehold-dev as kubernetes-admin').waitFor();
+    expect(await page.title()).toBe('invoices · leasehold-dev as kubernetes-admin · leasehold');
+    const flags = `-n default --kubeconfig ${folder('kubeconfig')} --context leasehold-dev`;
+    await page.getByText(`kubectl logs billing ${flags}`).waitFor();
+    await page.getByRole('button', { name: 'Ask for the lock' }).click();
+    const dialog = page.getByRole('dialog');
+    await dialog.getByText('In leasehold-dev as kubernetes-admin').waitFor();
+    const command = dialog.getByText(`leasehold release invoices --ask ${flags}`);
+    await command.waitFor({ state: 'attached' });
+  });
+
+  it('works through a tunnel with another local port', async () => {
+    const address = new URL(dashboard.address);
+    const target = Number(address.port);
+    const tunnel = createServer((socket) => {
+      const upstream = connectSocket(target, '127.0.0.1');
+      pipeline(socket, upstream, socket, () => undefined);
+    });
+    address.port = String(await freePort());
+    await once(tunnel.listen(Number(address.port), '127.0.0.1'), 'listening');
+    onTestFinished(() => void tunnel.close());
+    await (await client('first')).lock('invoices').acquire();
+    await page.goto(address.href);
+    await open('invoices');
+    await page.getByRole('button', { name: 'Ask for the lock' }).click();
+    await page.getByRole('dialog').getByText('It decides itself.').waitFor();
+  });
+
+  it('opens a link from another site, but only in a browser that has had the secret', async () => {
+    await (await client('first')).lock('invoices').acquire();
+    const link = `${new URL(dashboard.address).origin}/#/lock/default/invoices`;
+    const body = `<a href="${link}">look</a>`;
+    await page.route('http://chat.test/', (route) =>
+      route.fulfill({ contentType: 'text/html', body }),
+    );
+    const click = async (): Promise<void> => {
+      await page.goto('http://chat.test/');
+      await page.getByRole('link').click();
+    };
+    await click();
+    await page.getByRole('heading', { name: 'invoices', level: 1 }).waitFor();
+    expect(page.url()).toBe(link);
+    await page.context().clearCookies();
+    await click();
+    await page.getByText('Open the whole address that the dashboard printed').waitFor();
+  });
+
+  it('serves more windows than a browser has connections, also after the first one closes', async () => {
+    await (await client('first')).lock('before').acquire();
+    let last = page;
+    for (let windows = 1; windows < 7; windows += 1) {
+      last = await page.context().newPage();
+      await last.goto(`${new URL(dashboard.address).origin}/#/lock/default/before`);
+    }
+    await last.getByRole('heading', { name: 'Holder' }).waitFor();
+    await last.getByRole('link', { name: 'All' }).click();
+    await last.getByRole('link', { name: 'before' }).waitFor();
+    await page.close();
+    await (await client('second')).lock('after').acquire();
+    await last.getByRole('link', { name: 'after' }).waitFor();
+  });
+
+  it('says that a namespace does not exist', async () => {
+    await using mistyped = await start(false, 'biling');
+    await page.goto(mistyped.address);
+    await page.getByText('Namespace biling does not exist.').waitFor();
+    expect(await page.getByText('Nothing is stuck').count()).toBe(0);
+  });
+
+  it('asks to log in again when the credentials expire, and offers no repair meanwhile', async () => {
+    await writeLock('invoices', { 'holder.billing': (await hangingPod('billing'))(0) });
+    await open('invoices');
+    const { port } = server;
+    await server.stop();
+    // A server with the same certificate and another key for tokens.
+    server = await ApiServer.start({ port, state: { ...server.state(), tokenKey: 'other' } });
+    await page.getByText('Log in again', { exact: true }).waitFor();
+    await page.getByText('This page is out of date').waitFor();
+    expect(await page.getByRole('button', { name: 'Ask for the lock' }).isDisabled()).toBe(true);
   });
 
   it('shows a lock while it is handed over, and who had it before', async () => {
@@ -378,7 +469,22 @@ describe.skipIf(isMissing)('the dashboard', () => {
       expect(await ask(path, { cookie, host: 'leasehold.example' })).toEqual(nothing);
       expect(await ask(path, { cookie, origin: 'http://other.example' })).toEqual(nothing);
       expect(await ask(path, { cookie, 'sec-fetch-site': 'cross-site' })).toEqual(nothing);
+      const framed = { cookie, 'sec-fetch-site': 'same-site', 'sec-fetch-dest': 'iframe' };
+      expect(await ask(path, framed)).toEqual(nothing);
+      expect(await ask(path, { cookie, origin: 'http://127.0.0.1:1' })).toEqual(nothing);
     }
+    const { port, search } = new URL(dashboard.address);
+    for (const name of ['localhost.example', '127.0.0.1.example', 'x.localhost']) {
+      const host = `${name}:${port}`;
+      const rebound = await ask(`/${search}`, { cookie, host, accept: 'text/html' });
+      expect(rebound).toEqual({
+        status: 403,
+        body: expect.not.stringMatching(/leasehold/) as string,
+      });
+    }
+    const link = { cookie, 'sec-fetch-site': 'cross-site', 'sec-fetch-dest': 'document' };
+    expect(await ask('/news', link)).toEqual(nothing);
+    expect((await ask('/', link)).body).not.toContain(own?.value);
   });
 
   it('has no buttons that change something if it may only read', async () => {

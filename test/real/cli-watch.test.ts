@@ -74,7 +74,7 @@ test('goes on after a restart of the API server, and tells nothing twice', async
   await program.printed(/of-before/);
   const { port } = server;
   await server.stop();
-  await program.said(/the API server does not answer/);
+  await program.said(/the API server did not answer/);
   server = await ApiServer.start({ port, state: server.state() });
   elect('after');
   await program.printed(/of-after/);

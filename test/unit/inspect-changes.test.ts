@@ -175,25 +175,24 @@ describe('of a session is told', () => {
     write(session('a'));
     told();
     wait(15);
-    tracker.tick();
+    tracker.tick(() => true);
     expect(told()).toEqual([]);
     wait(1);
-    tracker.tick();
-    tracker.tick();
+    tracker.tick(() => true);
+    tracker.tick(() => true);
     expect(told()).toMatchObject([{ type: 'session-overdue', session: 'a-0' }]);
     write(session('a'));
     expect(told()).toMatchObject([{ type: 'session-renewed', session: 'a-0' }]);
   });
 
-  it('not that it is overdue when that is no news, or when nothing could be heard', () => {
+  it('not that it is overdue when it was so at the start, or when no read has confirmed it', () => {
     const { tracker, list, session, wait, told } = world();
     const stale = session('stale');
     wait(20);
     list(stale, session('a'));
-    tracker.tick();
+    tracker.tick(() => true);
     wait(20);
-    tracker.resumed();
-    tracker.tick();
+    tracker.tick(() => false);
     expect(told()).toEqual([]);
   });
 });
@@ -222,7 +221,7 @@ describe('of an election is told', () => {
     const { tracker, list, wait, told } = world();
     list(election('a'));
     wait(16);
-    tracker.tick();
+    tracker.tick(() => true);
     expect(told()).toMatchObject([{ type: 'leader-overdue', process: 'a' }]);
   });
 });

@@ -22,12 +22,14 @@ Some types of changes (all are in docs/cli-json.md)
                        holder and after which time
   lost, dropped        a holder lost the lock, or a waiter its place, and why
   session-revoked      the session is dead, and loses all of its locks
-  session-overdue      no renewal was seen for the ttl
+  session-overdue      a read confirmed that it was not renewed for the ttl
   leading, resigned    a leader was elected, and who led before; it resigned
 
 When the API server cannot be reached
   it prints a message, retries, and continues from the last change. If the
-  server does not know that point any more, changes in between are missing.
+  server does not know that point any more, changes in between are missing. It
+  notices a silent connection within 11 seconds, and reports nobody as overdue
+  because of it.
 
 Examples
   leasehold watch -n billing

@@ -1,7 +1,10 @@
 import { isAborted } from '../../base/abort.ts';
 import { isLeaseholdError } from '../../base/errors.ts';
+import { userName } from '../../cluster/access-review.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
+import { isNamespaceMissing } from '../../inspect/surroundings.ts';
 import { advice } from '../output/advice.ts';
+import { invocation } from '../output/command-line.ts';
 import { Permissions } from './actions.ts';
 import { Dialogs } from './dialogs.ts';
 import { Feed } from './feed.ts';
@@ -27,6 +30,8 @@ export class Dashboard implements Handlers {
   readonly #servers: LockServers;
   #feed: Feed;
   #namespace: string | undefined;
+  #user: string | undefined;
+  #isNamespaceMissing = false;
 
   private constructor(cluster: Cluster, { namespace, isReadOnly = false }: Choice) {
     this.#cluster = cluster;
@@ -41,7 +46,7 @@ export class Dashboard implements Handlers {
   /**
    * Resolves when the Leases were read.
    *
-   * @param ending - ends the promise `running`, which rejects if they cannot be read any more
+   * @param ending - ends the promise `running`, which rejects if they may not be watched
    * @throws LeaseholdError if they cannot be read now
    */
   static async open(
@@ -76,9 +81,18 @@ export class Dashboard implements Handlers {
 
   stream(send: (message: Message) => void): () => void {
     let latest: Message['troubles'];
-    send({ setting: this.#setting() });
-    return this.#feed.subscribe((message) => {
+    let isOpen = true;
+    let worked = false;
+    const sendSetting = (): void => {
+      if (isOpen) send({ setting: this.#setting() });
+    };
+    sendSetting();
+    const unsubscribe = this.#feed.subscribe((message) => {
       send(message);
+      const works = message.news?.link.works ?? worked;
+      // After an outage, the user may have logged in as somebody else.
+      if (works && !worked) void this.#identify().then(sendSetting);
+      worked = works;
       const { troubles } = message;
       if (!troubles || this.#isReadOnly) return;
       latest = troubles;
@@ -87,6 +101,21 @@ export class Dashboard implements Handlers {
         if (isNew && latest === troubles) send({ troubles: judged });
       });
     });
+    return () => {
+      isOpen = false;
+      unsubscribe();
+    };
+  }
+
+  /** Finds out who the user is, and whether the namespace exists. Never rejects. */
+  async #identify(): Promise<void> {
+    const { transport } = this.#cluster;
+    const [user, isMissing] = await Promise.all([
+      userName(transport),
+      this.#namespace !== undefined && isNamespaceMissing(transport, this.#namespace),
+    ]);
+    this.#user = user ?? this.#user;
+    this.#isNamespaceMissing = isMissing;
   }
 
   /** The API server says later than the Leases what this user may do. */
@@ -116,8 +145,17 @@ export class Dashboard implements Handlers {
   }
 
   #setting(): Setting {
-    const { source } = this.#cluster.access;
-    return { cluster: source, namespace: this.#namespace ?? null, isReadOnly: this.#isReadOnly };
+    const { access, choice } = this.#cluster;
+    return {
+      cluster: access.source,
+      // The address may contain a password.
+      server: URL.parse(access.server)?.host ?? '',
+      user: this.#user ?? choice?.as ?? choice?.user ?? null,
+      invocation: invocation(),
+      namespace: this.#namespace ?? null,
+      isNamespaceMissing: this.#isNamespaceMissing,
+      isReadOnly: this.#isReadOnly,
+    };
   }
 
   async #page(words: readonly string[]): Promise<Page> {

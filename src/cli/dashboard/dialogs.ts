@@ -3,6 +3,8 @@ import { textOf } from '../../base/errors.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import { checkNamespace } from '../../formats/lease-name.ts';
 import { checkReason } from '../../formats/metadata.ts';
+import { listSnapshot } from '../../inspect/list.ts';
+import { Snapshot } from '../../inspect/snapshot.ts';
 import { EXIT } from '../exit-codes.ts';
 import { release } from '../locks/run-release.ts';
 import type { RepairFlags } from '../repair/options.ts';
@@ -12,6 +14,7 @@ import { runResign } from '../repair/run-resign.ts';
 import { runResize } from '../repair/run-resize.ts';
 import { runRevoke } from '../repair/run-revoke.ts';
 import type { LockView } from '../../inspect/views.ts';
+import { withConnectionFlags } from '../output/command-line.ts';
 import { actionsOf, type Permissions } from './actions.ts';
 import { deletePod } from './delete-pod.ts';
 import type { Feed } from './feed.ts';
@@ -64,7 +67,10 @@ export class Dialogs {
     const code = perform(action, values, run);
     const ended = code.then(
       (result): Outcome => ({ isDone: result === 0, said: run.said }),
-      (error: unknown): Outcome => ({ isDone: false, said: [...run.said, textOf(error)] }),
+      (error: unknown): Outcome => ({
+        isDone: false,
+        said: [...run.said, withConnectionFlags(textOf(error))],
+      }),
     );
     const shown = await Promise.race([run.asked.promise, ended]);
     if ('isDone' in shown) return { facts: [], said: shown.said };
@@ -83,8 +89,19 @@ export class Dialogs {
     };
   }
 
-  #outlook(action: Action): ReturnType<typeof outlookOf> {
-    return outlookOf(action, this.#feed().snapshot(), this.#cluster.transport);
+  async #outlook(action: Action): ReturnType<typeof outlookOf> {
+    const isForced = action.repair === 'revoke' || action.repair === 'take';
+    const snapshot = isForced ? await this.#read(action.namespace) : this.#feed().snapshot();
+    return outlookOf(action, snapshot, this.#cluster.transport);
+  }
+
+  /** Only a fresh list may call a holder dead. If it fails, the empty snapshot makes every holder count as alive. */
+  async #read(namespace: string): Promise<Snapshot> {
+    const { transport, clock } = this.#cluster;
+    return listSnapshot(transport, clock, { namespace }).then(
+      ({ snapshot }) => snapshot,
+      () => new Snapshot([], clock.wall()),
+    );
   }
 
   /** Undefined if there is no such question, or it was answered. */

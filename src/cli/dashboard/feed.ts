@@ -1,9 +1,8 @@
-import { textOf } from '../../base/errors.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
-import { ChangeTracker } from '../../inspect/changes.ts';
-import type { Facts } from '../../inspect/facts.ts';
-import { follow } from '../../inspect/list.ts';
-import { Snapshot } from '../../inspect/snapshot.ts';
+import { needsLogin } from '../../cluster/status-error.ts';
+import { LiveView, type LiveViewListener } from '../../inspect/live-view.ts';
+import type { Snapshot } from '../../inspect/snapshot.ts';
+import { listError } from '../../lease/lease-list.ts';
 import {
   keyOf,
   type Link,
@@ -16,13 +15,9 @@ import { Picture } from './picture.ts';
 import { lookAround, NOTHING_KNOWN } from './look-around.ts';
 import { History } from './timeline.ts';
 
-/** States also change as time passes, without any change of a Lease. */
-const DRAW_EVERY_MS = 1_000;
 const SOONEST_MS = 200;
 /** Drawing takes at most this part of the time. */
 const SHARE = 1 / 5;
-/** After an interruption, renewals that were missed arrive first. */
-const SETTLE_MS = 1_500;
 /** A picture that is not older can be shown to a new page at once. */
 const FRESH_MS = 3_000;
 const LOOK_AROUND_EVERY_MS = 15_000;
@@ -33,15 +28,12 @@ type Listener = (message: Message) => void;
 export class Feed {
   readonly history = new History();
   readonly #cluster: Cluster;
-  readonly #namespace: string | undefined;
-  readonly #tracker: ChangeTracker;
+  readonly #view: LiveView;
   readonly #picture = new Picture();
   readonly #listeners = new Set<Listener>();
   readonly #touched = new Set<string>();
   readonly #listed = Promise.withResolvers<undefined>();
   #known = NOTHING_KNOWN;
-  /** The server's clock minus ours. */
-  #offset = 0;
   #link: Link = { works: true, since: null, why: '' };
   #drawNotBefore = 0;
   #checkNotBefore = 0;
@@ -50,78 +42,49 @@ export class Feed {
   #lookedAroundAt = -Infinity;
 
   constructor(cluster: Cluster, namespace: string | undefined) {
+    const { transport: requests, clock } = cluster;
     this.#cluster = cluster;
-    this.#namespace = namespace;
-    this.#tracker = new ChangeTracker(cluster.clock, (change) => this.history.add(change));
-  }
-
-  get listed(): Promise<undefined> {
-    return this.#listed.promise;
-  }
-
-  get at(): number {
-    return this.#cluster.clock.wall() + this.#offset;
-  }
-
-  snapshot(): Snapshot {
-    return new Snapshot(
-      this.#tracker.known,
-      this.#link.works ? this.at : (this.#link.since ?? this.at),
-    );
-  }
-
-  /**
-   * Runs until the signal aborts.
-   *
-   * @throws LeaseholdError if the first list fails, or list or watch is forbidden
-   */
-  async run(signal: AbortSignal): Promise<void> {
-    const { transport: requests, clock } = this.#cluster;
-    const touch = ({ kind, lease, namespace }: Facts): void => {
-      this.#touched.add(`${namespace}/${lease}`);
-      // Heartbeats are frequent, and those that are missing show up each second.
-      if (kind !== 'session' && kind !== 'other') this.#planDraw();
-    };
-    const ticking = setInterval(() => this.#tick(), DRAW_EVERY_MS);
-    const listener: Parameters<typeof follow>[2] = {
-      listed: (listed) => {
-        this.#offset = listed.at - clock.wall();
-        this.#tracker.listed(listed);
+    const listener: LiveViewListener = {
+      changed: (change) => this.history.add(change),
+      listed: () => {
         this.#restore();
         // Before the browser asks for it.
         if (this.#drawnAt === -Infinity) this.#draw();
         this.#listed.resolve(undefined);
         this.#planDraw();
       },
-      written: (facts) => {
-        this.#tracker.written(facts);
-        touch(facts);
+      touched: ({ kind, lease, namespace: own }) => {
+        this.#touched.add(`${own}/${lease}`);
+        // Heartbeats are frequent, and those that are missing show up each second.
+        if (kind !== 'session' && kind !== 'other') this.#planDraw();
       },
-      deleted: (facts) => {
-        this.#tracker.deleted(facts);
-        touch(facts);
-      },
-      interrupted: (failure) => {
-        const why = failure.kind === 'refused' ? failure.message : textOf(failure.error);
-        this.#link = { works: false, since: this.#link.since ?? this.at, why };
+      stale: (failure) => {
+        const since = this.#view.staleSince ?? null;
+        const why = listError(failure, { namespace }, ['list', 'watch']).message;
+        this.#link = { works: false, since, why, needsLogin: needsLogin(failure) };
         this.#tell({});
       },
-      resumed: () => {
-        this.#tracker.resumed();
-        this.#drawNotBefore = clock.now() + SETTLE_MS;
-        this.#restore();
-      },
+      resumed: () => this.#restore(),
+      tick: () => this.#tick(),
     };
-    try {
-      await follow(
-        { requests, clock, random: Math.random },
-        { namespace: this.#namespace },
-        listener,
-        signal,
-      );
-    } finally {
-      clearInterval(ticking);
-    }
+    this.#view = new LiveView({ requests, clock, random: Math.random }, { namespace }, listener);
+  }
+
+  get listed(): Promise<undefined> {
+    return this.#listed.promise;
+  }
+
+  snapshot(): Snapshot {
+    return this.#view.snapshot();
+  }
+
+  /**
+   * Runs until the signal aborts.
+   *
+   * @throws LeaseholdError if the first list fails, or the first watch is forbidden
+   */
+  run(signal: AbortSignal): Promise<void> {
+    return this.#view.run(signal);
   }
 
   /** Calls the listener with everything, and then with each change. The returned function ends that. */
@@ -139,13 +102,10 @@ export class Feed {
     this.#tell({});
   }
 
+  /** States also change as time passes, without any change of a Lease. */
   #tick(): void {
-    if (!this.#link.works) {
-      this.#tell({});
-      return;
-    }
-    this.#tracker.tick();
-    this.#planDraw();
+    if (this.#link.works) this.#planDraw();
+    else this.#tell({});
   }
 
   #planDraw(): void {
@@ -191,7 +151,7 @@ export class Feed {
 
   #news(changes: Partial<News>): News {
     const nothing = { isAll: false, rows: [], gone: [], touched: [] };
-    return { at: this.at, link: this.#link, ...nothing, ...changes };
+    return { at: this.#view.serverTime, link: this.#link, ...nothing, ...changes };
   }
 
   podsOf(subject: SubjectId): ServicePods | undefined {

@@ -1,16 +1,25 @@
+import { connectTo } from '../../api/connect.ts';
 import { pause } from '../../base/clock.ts';
 import { textOf } from '../../base/errors.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
+import { Transport } from '../../cluster/transport.ts';
 import type { Leasehold } from '../../index.ts';
 import type { ServerFacts } from '../../inspect/facts.ts';
-import { findServed, listServed, snapshotOfServed } from '../../inspect/served.ts';
+import {
+  entriesOf,
+  findServed,
+  listServed,
+  snapshotOfServed,
+  unreadSession,
+} from '../../inspect/served.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
 import type { LockView } from '../../inspect/views.ts';
 import { leaseApi } from '../../lease/lease-api.ts';
 import type { ToldLock } from '../../lock-server/server/questions.ts';
 import { recoveredBy } from '../../lock-server/server/partition-term.ts';
 import { serviceNames } from '../../lock-server/server/service-names.ts';
-import { openForServers } from '../connection-options.ts';
+import { warnings } from '../connection-options.ts';
+import { forwardingNetwork } from '../lock-server/forwarding.ts';
 import type { Found, Inside, Row, Served, SubjectId } from './messages.ts';
 import { livingServers, lockRow } from './rows.ts';
 import { servedNames, servedSubject } from './subjects.ts';
@@ -43,8 +52,7 @@ export class LockServers {
   constructor(
     cluster: Cluster,
     snapshot: () => Snapshot,
-    connect = (namespace: string): Promise<Client> =>
-      openForServers({ ...cluster.choice, namespace }),
+    connect = (namespace: string): Promise<Client> => connectIn(cluster, namespace),
   ) {
     this.#cluster = cluster;
     this.#snapshot = snapshot;
@@ -148,6 +156,10 @@ export class LockServers {
         .filter((one) => one.namespace === namespace)
         .map((one) => [one.lease, one]),
     );
+    // The locks and the sessions are from different moments, so a missing session may have just begun or ended in order.
+    for (const { session } of told.flatMap(entriesOf)) {
+      if (!sessions.has(session)) sessions.set(session, unreadSession(session, namespace, at));
+    }
     const { snapshot, locks } = snapshotOfServed(told, { namespace, server }, sessions, at);
     return locks.map((one) => snapshot.view(one));
   }
@@ -189,6 +201,14 @@ export class LockServers {
       () => undefined,
     );
   }
+}
+
+/** Uses the access of the open cluster: the kubeconfig may name another cluster by now, or may never have named this one. */
+function connectIn(cluster: Cluster, namespace: string): Promise<Client> {
+  // The client closes its transport.
+  const own = { ...cluster, namespace, transport: new Transport(cluster.access, cluster.clock) };
+  const purpose = { networkOf: forwardingNetwork };
+  return connectTo(() => Promise.resolve(own), { onEvent: warnings() }, purpose);
 }
 
 function rowOf(view: LockView): Row {

@@ -1,4 +1,5 @@
 import type { Advice } from '../output/advice.ts';
+import type { Invocation } from '../output/command-line.ts';
 import type { TerraformLock } from '../../formats/terraform-lock.ts';
 import type { DeadlockView, EntryView, EventView, View } from '../../inspect/views.ts';
 
@@ -108,6 +109,8 @@ export interface Link {
   /** Since when it does not. */
   readonly since: number | null;
   readonly why: string;
+  /** Whether the credentials are the reason. */
+  readonly needsLogin?: boolean;
 }
 
 /** Of the Leases. The first one has everything, the next ones what has changed. */
@@ -247,9 +250,17 @@ export interface Watch {
 
 /** What the page knows from the beginning. */
 export interface Setting {
+  /** Where the configuration comes from. */
   readonly cluster: string;
+  /** Host and port of the API server. */
+  readonly server: string;
+  /** Null until it is known. */
+  readonly user: string | null;
+  /** For the commands that the page builds. Has the context, if a kubeconfig is used. */
+  readonly invocation: Invocation;
   /** Null: all that the user may read. */
   readonly namespace: string | null;
+  readonly isNamespaceMissing: boolean;
   readonly isReadOnly: boolean;
 }
 

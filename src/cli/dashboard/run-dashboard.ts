@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { untilOver } from '../../base/abort.ts';
 import type { ClusterFlags } from '../connection-options.ts';
+import { sayIfMissing } from '../elsewhere.ts';
 import { exitCodeOfSignal } from '../exit-codes.ts';
 import { openCluster } from '../open-cluster.ts';
 import { print } from '../output/stdout.ts';
@@ -30,6 +31,7 @@ export async function runDashboard(
   await using dashboard = await serveDashboard(cluster, { port, namespace, isReadOnly });
   const { running } = await untilOver(dashboard.open(), signals.waiting);
   await print(`${dashboard.address}\n`);
+  void sayIfMissing(cluster, namespace);
   const forget = flags.open ? await openBrowser(dashboard.address) : undefined;
   try {
     await untilOver(running, signals.waiting);
@@ -63,6 +65,11 @@ async function openBrowser(address: string): Promise<() => Promise<void>> {
     detached: true,
   });
   opener.once('error', () => say('no browser was found: open the address yourself'));
+  opener.once('exit', (code, signal) => {
+    if (code === 0) return;
+    const ending = signal ?? `exit code ${String(code)}`;
+    say(`the browser did not open (${command} ended with ${ending}): open the address yourself`);
+  });
   opener.unref();
   return () => rm(folder, { recursive: true, force: true });
 }

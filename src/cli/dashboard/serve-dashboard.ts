@@ -29,7 +29,7 @@ export interface ServedDashboard extends AsyncDisposable {
   /**
    * Reads the Leases. Otherwise the first page does that: until then no code is loaded, and the API server is not asked.
    *
-   * @returns a promise that rejects if the Leases cannot be read any more
+   * @returns a promise that rejects if the Leases may not be watched
    * @throws LeaseholdError if they cannot be read now
    */
   readonly open: () => Promise<{ readonly running: Promise<void> }>;

@@ -1,10 +1,11 @@
-import { randomBytes, timingSafeEqual } from 'node:crypto';
+import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
-import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
+import type { IncomingMessage, ServerResponse } from 'node:http';
 import { join } from 'node:path';
 import { builtins } from '../../base/builtins.ts';
 import { textOf } from '../../base/errors.ts';
 import { bodyOf, listen } from '../http.ts';
+import { Gate, isLinkFromOtherSite } from './gate.ts';
 import type { Message } from './messages.ts';
 
 /** A page that does not read has to connect again, and then gets everything anew. */
@@ -20,9 +21,24 @@ const FILES: Readonly<Record<string, readonly [file: string, type: string]>> = {
   '/icon.svg': ['icon.svg', 'image/svg+xml'],
 };
 
-/** Follows the exchange of the secret. The browser then asks as our own page, and so sends the cookie. */
-const ENTRANCE =
-  '<!doctype html><title>leasehold</title><link rel="icon" href="/icon.svg"><meta http-equiv="refresh" content="0;url=/">\n';
+/** The query makes this a new request: with only another fragment, the browser would stay on the document. */
+const ENTER = "location.replace('/?enter' + location.hash)";
+
+/** Contains nothing secret. It makes the browser request the page from our own origin, and so with the cookie. */
+const ENTRANCE = `<!doctype html><title>leasehold</title><link rel="icon" href="data:,"><script>${ENTER}</script><noscript>This page needs JavaScript.</noscript>\n`;
+const ENTRANCE_POLICY = `default-src 'none'; img-src data:; script-src 'sha256-${createHash('sha256').update(ENTER).digest('base64')}'; frame-ancestors 'none'`;
+
+const NEEDS_KEY = forbiddenPage(
+  'This browser has not opened the dashboard since it was started. Open the whole address that the dashboard printed in its terminal, including <code>?key=…</code>. Through a tunnel, change only the port. After that, links to its pages work.',
+);
+/** Another site can read this page by DNS rebinding, so it does not say what runs here. */
+const NEEDS_LOOPBACK = forbiddenPage(
+  'This server accepts only the host names <code>localhost</code>, <code>127.0.0.1</code> and <code>[::1]</code>. From another machine, forward its port, for example with <code>ssh -L</code>.',
+);
+
+function forbiddenPage(html: string): string {
+  return `<!doctype html><html lang="en"><meta name="color-scheme" content="light dark"><title>403 Forbidden</title><h1>403 Forbidden</h1><p>${html}</p>\n`;
+}
 
 export interface Call {
   readonly method: string;
@@ -50,20 +66,24 @@ export async function startWebServer(
   const server = builtins.http.createServer();
   const gate = new Gate(await listen(server, port, '127.0.0.1'));
   server.on('request', (request, response) => {
-    const { url = '/', headers } = request;
+    const { url = '/', method, headers } = request;
     response.setHeaders(SAFE_HEADERS);
     const { pathname = '', searchParams } = URL.parse(url, 'http://localhost') ?? {};
     const isOurs = searchParams !== undefined && gate.isOurs(headers);
-    if (isOurs && pathname === '/' && gate.knows(searchParams.get('key'))) {
-      response.setHeader('set-cookie', gate.cookie);
-      send(response, 200, HTML, ENTRANCE);
+    const isStart = isOurs && pathname === '/';
+    if (isStart && gate.knows(searchParams.get('key'))) {
+      response.setHeader('set-cookie', gate.cookie(headers));
+      sendEntrance(response);
     } else if (isOurs && gate.admits(headers)) {
       respond(request, response, pathname, folder, handlers).catch((error: unknown) => {
         if (response.headersSent) response.destroy();
         else sendJson(response, 400, { error: textOf(error) });
       });
+    } else if (isStart && method === 'GET' && isLinkFromOtherSite(headers)) {
+      sendEntrance(response);
+    } else if (headers.accept?.includes('text/html')) {
+      send(response, 403, HTML, isOurs ? NEEDS_KEY : NEEDS_LOOPBACK);
     } else {
-      // Not even a word about what runs here.
       response.writeHead(403).end();
     }
   });
@@ -104,6 +124,11 @@ async function respond(
   else sendJson(response, 200, answer);
 }
 
+function sendEntrance(response: ServerResponse): void {
+  response.setHeader('content-security-policy', ENTRANCE_POLICY);
+  send(response, 200, HTML, ENTRANCE);
+}
+
 function sendJson(response: ServerResponse, status: number, answer: unknown): void {
   send(response, status, 'application/json', JSON.stringify(answer));
 }
@@ -135,55 +160,3 @@ const SAFE_HEADERS = new Map([
   ['x-content-type-options', 'nosniff'],
   ['cache-control', 'no-store'],
 ]);
-
-/**
- * Lets in only who knows the secret: the user who has started the program. Other users of the machine can connect, and other
- * sites can make the browser send requests, but neither gets an answer.
- */
-class Gate {
-  readonly #secret = randomBytes(32).toString('base64url');
-  readonly #port: number;
-
-  constructor(port: number) {
-    this.#port = port;
-  }
-
-  get address(): string {
-    return `http://127.0.0.1:${String(this.#port)}/?key=${this.#secret}`;
-  }
-
-  /** Browsers send cookies to all ports of a host, so the name has the port. */
-  get cookie(): string {
-    return `${this.#cookieName}=${this.#secret}; HttpOnly; SameSite=Strict; Path=/`;
-  }
-
-  get #cookieName(): string {
-    return `leasehold-${String(this.#port)}`;
-  }
-
-  /** Whether the address is ours, and not a name of another site that leads to this machine. */
-  isOurs({ host, origin }: IncomingHttpHeaders): boolean {
-    const hosts = ['127.0.0.1', 'localhost'].map((name) => `${name}:${String(this.#port)}`);
-    if (host === undefined || !hosts.includes(host)) return false;
-    return origin === undefined || origin === `http://${host}`;
-  }
-
-  knows(key: string | null): boolean {
-    return key !== null && isEqual(key, this.#secret);
-  }
-
-  /** Whether our own page has sent the request, or the user typed its address. */
-  admits({ cookie = '', 'sec-fetch-site': site = 'none' }: IncomingHttpHeaders): boolean {
-    const own = cookie
-      .split('; ')
-      .find((one) => one.startsWith(`${this.#cookieName}=`))
-      ?.slice(this.#cookieName.length + 1);
-    return this.knows(own ?? null) && (site === 'none' || site === 'same-origin');
-  }
-}
-
-/** Takes as long for a good guess as for a bad one. */
-function isEqual(guess: string, secret: string): boolean {
-  const [a, b] = [Buffer.from(guess), Buffer.from(secret)];
-  return a.length === b.length && timingSafeEqual(a, b);
-}

@@ -1,16 +1,16 @@
-import { textOf } from '../../base/errors.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import { foundBy } from '../../cluster/status-error.ts';
 import { leaseName } from '../../formats/lease-name.ts';
 import { lockDelayOf } from '../../formats/lock-delay.ts';
 import { parseRecord } from '../../formats/record.ts';
-import { ChangeTracker } from '../../inspect/changes.ts';
 import type { Facts } from '../../inspect/facts.ts';
 import { findNamed, isNamed, nearNames } from '../../inspect/find.ts';
-import { follow, listSnapshot } from '../../inspect/list.ts';
+import { listSnapshot } from '../../inspect/list.ts';
+import { LiveView, type LiveViewListener } from '../../inspect/live-view.ts';
 import { ServerParts } from '../../inspect/server-view.ts';
 import { eventsOf } from '../../inspect/surroundings.ts';
 import type { Workshop } from '../../lease/compare-and-swap.ts';
+import { listError } from '../../lease/lease-list.ts';
 import { askToRelease } from '../../lock/release-request.ts';
 import {
   findHolder,
@@ -21,7 +21,7 @@ import {
   type Holder,
 } from '../../recovery/repair/release-by-force.ts';
 import type { ClusterFlags } from '../connection-options.ts';
-import { sayElsewhere, sayNearNames } from '../elsewhere.ts';
+import { sayElsewhere, sayIfMissing, sayNearNames } from '../elsewhere.ts';
 import { refusePart } from '../lock-server/refuse-part.ts';
 import { cmd } from '../output/command-line.ts';
 import { counted } from '../output/mode-text.ts';
@@ -29,8 +29,6 @@ import { printable } from '../output/text.ts';
 import { mayHoldFor, partyText, seconds } from '../repair/session-text.ts';
 import { say } from '../stderr.ts';
 import type { Locks, Loser } from './with-locks.ts';
-
-const TICK_MS = 1_000;
 
 /** Locks in Leases, and what else is in Leases. */
 export function leaseLocks(cluster: Cluster, flags: ClusterFlags): Locks {
@@ -49,6 +47,7 @@ export function leaseLocks(cluster: Cluster, flags: ClusterFlags): Locks {
           const where = namespace === undefined ? 'any namespace' : `namespace ${namespace}`;
           const by = selector === undefined ? '' : ` has the labels ${selector}`;
           say(`no ${deadlocks ? 'deadlock' : ofKind} in ${where}${by}`);
+          if (snapshot.facts.length === 0) await sayIfMissing(cluster, namespace);
           if (kind !== 'lock' || allNamespaces) return;
           await sayElsewhere(['ls'], cluster, flags, snapshot.facts);
         },
@@ -69,6 +68,7 @@ export function leaseLocks(cluster: Cluster, flags: ClusterFlags): Locks {
           ? 'a lock that nobody holds has no Lease'
           : `did you mean ${names.join(', ')}?`;
       say(`no lock, election or session ${printable(name)} in namespace ${namespace}; ${hint}`);
+      if (snapshot.facts.length === 0) await sayIfMissing(cluster, namespace);
       await sayElsewhere(['describe', name], cluster, flags, snapshot.facts);
       return undefined;
     },
@@ -80,46 +80,23 @@ export function leaseLocks(cluster: Cluster, flags: ClusterFlags): Locks {
       const isMeant = (one: Named): boolean => name === undefined || isNamed(one, name);
       const isShown = (one: Named): boolean =>
         kind === 'all' || !parts.has(one) || (name !== undefined && isMeant(one));
-      const tracker = new ChangeTracker(clock, (change) => {
-        const does = change.session === name || change.process === name;
-        if (isShown(change) && (does || isMeant(change))) viewer.changed(change);
-      });
-      let hears = false;
-      const ticking = setInterval(() => {
-        if (hears) tracker.tick();
-      }, TICK_MS);
-      const listener: Parameters<typeof follow>[2] = {
-        listed(listed) {
-          const { facts } = listed;
-          parts.see(facts);
-          tracker.listed(listed);
-          hears = true;
-          const isFirst = viewer.hears(`${where}: ${summary(facts.filter(isShown))}`);
-          if (!isFirst || name === undefined || facts.some(isMeant)) return;
+      const listener: LiveViewListener = {
+        received: (facts) => parts.see(facts),
+        changed(change) {
+          const does = change.session === name || change.process === name;
+          if (isShown(change) && (does || isMeant(change))) viewer.changed(change);
+        },
+        listed({ facts }) {
+          if (!viewer.hears(`${where}: ${summary(facts.filter(isShown))}`)) return;
+          if (facts.length === 0) void sayIfMissing(cluster, namespace);
+          if (name === undefined || facts.some(isMeant)) return;
           void sayElsewhere(['watch', name], cluster, flags, facts);
         },
-        written(facts) {
-          parts.see([facts]);
-          tracker.written(facts);
-        },
-        deleted: (facts) => tracker.deleted(facts),
-        interrupted(outcome) {
-          hears = false;
-          const why = outcome.kind === 'refused' ? outcome.message : textOf(outcome.error);
-          viewer.fails(`the API server does not answer (${why})`);
-        },
-        resumed() {
-          tracker.resumed();
-          hears = true;
-          viewer.hears(where);
-        },
+        stale: (failure) => viewer.fails(listError(failure, { namespace }, ['watch']).message),
+        resumed: () => void viewer.hears(where),
       };
-      try {
-        const source = { requests: transport, clock, random: Math.random };
-        await follow(source, { namespace }, listener, signal);
-      } finally {
-        clearInterval(ticking);
-      }
+      const deps = { requests: transport, clock, random: Math.random };
+      await new LiveView(deps, { namespace }, listener).run(signal);
     },
 
     async held(run, name, { attempt, ask, force }) {

@@ -10,6 +10,8 @@ import type { LockFacts, SessionFacts } from '../../inspect/facts.ts';
 import { listLeases } from '../../inspect/list.ts';
 import {
   attemptOf,
+  endedMeanwhile,
+  entriesOf,
   factsOfServed,
   findServed,
   keyOf,
@@ -121,7 +123,7 @@ function servedLocks(
     async list({ output }) {
       const most = process.stdout.isTTY && output !== 'json' ? MOST_IN_TERMINAL : Infinity;
       const { told, total, recovering } = await listServed(server, partitions, most);
-      const { snapshot, locks } = await snapshotOf(cluster, server.name, told);
+      const { snapshot, locks } = await snapshotOf(cluster, server, told);
       const missing = PARTITIONS - partitions.length;
       const parts = (count: number): string =>
         `${counted(count, 'part')} of ${String(PARTITIONS)} of ${printableName}`;
@@ -160,7 +162,7 @@ function servedLocks(
         await sayElsewhere(['describe', name], cluster, flags);
         return undefined;
       }
-      const { snapshot, locks } = await snapshotOf(cluster, server.name, [told]);
+      const { snapshot, locks } = await snapshotOf(cluster, server, [told]);
       const [facts] = locks as [LockFacts];
       return {
         ...{ snapshot, facts },
@@ -182,7 +184,7 @@ function servedLocks(
           const told = await findServed(server, name);
           const text = JSON.stringify(told ?? null);
           if (text !== before) {
-            const { snapshot } = await snapshotOf(cluster, server.name, told ? [told] : []);
+            const { snapshot } = await snapshotOf(cluster, server, told ? [told] : []);
             tracker.listed(snapshot);
           }
           before = text;
@@ -272,7 +274,7 @@ async function take(
 /** These locks, together with the sessions of their holders and waiters. */
 async function snapshotOf(
   { transport, clock, namespace }: Cluster,
-  server: string,
+  server: LockServer,
   told: readonly ToldLock[],
 ): Promise<{ snapshot: Snapshot; locks: readonly LockFacts[] }> {
   const sessions = new Map<string, SessionFacts>();
@@ -283,12 +285,15 @@ async function snapshotOf(
     const listed = await listLeases(transport, clock, scope);
     ({ at } = listed);
     for (const one of listed.facts) if (one.kind === 'session') sessions.set(one.lease, one);
+    for (const session of await endedMeanwhile(server, told, sessions)) {
+      sessions.set(session, unreadSession(session, namespace, at));
+    }
   } catch (error) {
     // Applications may not list them.
     if (!isLeaseholdError(error, 'FORBIDDEN')) throw error;
-    for (const { session } of told.flatMap(({ holders, queue }) => [...holders, ...queue])) {
+    for (const { session } of told.flatMap(entriesOf)) {
       sessions.set(session, unreadSession(session, namespace, at));
     }
   }
-  return snapshotOfServed(told, { namespace, server }, sessions, at);
+  return snapshotOfServed(told, { namespace, server: server.name }, sessions, at);
 }

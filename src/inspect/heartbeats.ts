@@ -1,0 +1,94 @@
+import type { Facts, ElectionFacts, SessionFacts } from './facts.ts';
+
+/** A Lease that a process renews for as long as it lives. Times are milliseconds since the epoch, by the server's clock. */
+export interface Heartbeat {
+  readonly facts: SessionFacts | ElectionFacts;
+  /** From when a `Snapshot` shows it as silent, if it ever does, and as overdue. In ascending order. */
+  readonly deadlines: readonly number[];
+  /** When a read last showed that the process had not renewed since. */
+  confirmedAt: number;
+}
+
+/** Tracks for each session and leader up to when it is certain that no renewal was missed. */
+export class Heartbeats {
+  readonly #all = new Map<string, Heartbeat>();
+
+  /** A list is a consistent read, so it confirms every heartbeat. */
+  listed(facts: readonly Facts[], at: number): void {
+    this.#all.clear();
+    for (const one of facts) this.#add(one, at);
+  }
+
+  /** An event confirms nothing: a newer one may still be on its way. */
+  written(facts: Facts): void {
+    const known = this.#all.get(keyOf(facts));
+    if (known && isSameRenewal(known.facts, facts)) return;
+    this.deleted(facts);
+    this.#add(facts, -Infinity);
+  }
+
+  deleted(facts: Facts): void {
+    this.#all.delete(keyOf(facts));
+  }
+
+  /** Takes a direct read. If it shows a newer renewal, the heartbeat stays unconfirmed until the watch delivers that. */
+  read(facts: Facts, at: number): void {
+    const known = this.#all.get(keyOf(facts));
+    if (known && isSameRenewal(known.facts, facts)) known.confirmedAt = at;
+  }
+
+  /** The heartbeats that would look silent or overdue at this time, although no read has confirmed that. */
+  unconfirmed(at: number): Heartbeat[] {
+    return [...this.#all.values()].filter((one) => nextDeadline(one) <= at);
+  }
+
+  /** The latest time up to `at` for which a snapshot shows only confirmed deaths. */
+  confirmedUntil(at: number): number {
+    return this.unconfirmed(at).reduce((until, one) => Math.min(until, nextDeadline(one) - 1), at);
+  }
+
+  isConfirmedOverdue(facts: Facts): boolean {
+    const known = this.#all.get(keyOf(facts));
+    return known !== undefined && nextDeadline(known) === Infinity;
+  }
+
+  #add(facts: Facts, confirmedAt: number): void {
+    if (facts.kind !== 'session' && facts.kind !== 'election') return;
+    if (holderOf(facts) === undefined) return;
+    this.#all.set(keyOf(facts), { facts, deadlines: deadlinesOf(facts), confirmedAt });
+  }
+}
+
+/** A snapshot compares whole seconds, so each limit is exceeded a second after it was reached. */
+function deadlinesOf(facts: Heartbeat['facts']): number[] {
+  const { renewedAt } = facts;
+  // Without a time of renewal, the Lease itself says that it is overdue.
+  if (renewedAt === undefined) return [];
+  const limits =
+    facts.kind === 'session'
+      ? [Math.floor(facts.ttlSeconds / 2), facts.ttlSeconds]
+      : [Math.max(1, facts.durationSeconds)];
+  return limits.map((seconds) => renewedAt + (seconds + 1) * 1_000);
+}
+
+function nextDeadline({ deadlines, confirmedAt }: Heartbeat): number {
+  return deadlines.find((deadline) => deadline > confirmedAt) ?? Infinity;
+}
+
+function isSameRenewal(known: Heartbeat['facts'], other: Facts): boolean {
+  return (
+    other.kind === known.kind &&
+    other.uid === known.uid &&
+    other.renewedAt === known.renewedAt &&
+    holderOf(other) === holderOf(known) &&
+    deadlinesOf(other).join() === deadlinesOf(known).join()
+  );
+}
+
+function holderOf(facts: Heartbeat['facts']): string | undefined {
+  return facts.kind === 'session' ? facts.process : facts.leader;
+}
+
+function keyOf({ namespace, lease }: Facts): string {
+  return `${namespace}/${lease}`;
+}

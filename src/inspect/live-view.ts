@@ -1,0 +1,253 @@
+import { isAborted } from '../base/abort.ts';
+import { pause, type Clock, type Random } from '../base/clock.ts';
+import { unlessThrown } from '../base/errors.ts';
+import { GONE } from '../cluster/collection.ts';
+import { unanswered, type Failure, type Refused } from '../cluster/outcome.ts';
+import type { Requests } from '../cluster/transport.ts';
+import type { WatchStream } from '../cluster/watch-stream.ts';
+import type { Lease } from '../formats/lease.ts';
+import { collectionPath, type ListScope } from '../lease/lease-list.ts';
+import { asLease } from '../lease/lease-shape.ts';
+import { ChangeTracker } from './changes.ts';
+import { factsOf, type Facts } from './facts.ts';
+import { Heartbeats, type Heartbeat } from './heartbeats.ts';
+import { follow, type FollowListener, type Listed } from './list.ts';
+import { Snapshot } from './snapshot.ts';
+import type { Change } from './views.ts';
+
+const TICK_MS = 1_000;
+/**
+ * An idle watch and a dead connection look the same, so the server ends each watch after this time, and the next one proves
+ * that the server responds. `keepConnected` would back off from watches that last 5 s or less.
+ */
+const WATCH_SECONDS = 6;
+/** How long a new watch, or the confirmation of a missing renewal, may take before the view counts as stale. */
+const GRACE_MS = 4_000;
+const MAX_READS_PER_TICK = 50;
+
+/** Makes `CollectionWatch` list again. */
+const EXPIRED: Refused = {
+  ...{ kind: 'refused', status: GONE, reason: 'Expired', message: 'the watch has fallen behind' },
+  ...{ causes: [], retryAfter: undefined },
+};
+
+interface Deps {
+  readonly requests: Requests;
+  readonly clock: Clock;
+  readonly random: Random;
+}
+
+export interface LiveViewListener {
+  /** Called with Leases that were listed or written, before their changes are reported. */
+  received?(facts: readonly Facts[]): void;
+  changed(change: Change): void;
+  /** Called with all Leases, at first and whenever changes may have been missed. The view is current then. */
+  listed(listed: Listed): void;
+  /** A Lease was written or deleted. */
+  touched?(facts: Facts): void;
+  /** The view is out of date until `listed` or `resumed` is called. */
+  stale(failure: Failure): void;
+  resumed(): void;
+  /** Called every second. */
+  tick?(): void;
+}
+
+/**
+ * Follows Leases for people who watch them. A renewal that does not arrive may be the fault of our own connection, so the view
+ * shows a process as silent or overdue only after a direct read of its Lease has confirmed that.
+ */
+export class LiveView {
+  readonly #deps: Deps;
+  readonly #scope: ListScope;
+  readonly #listener: LiveViewListener;
+  readonly #tracker: ChangeTracker;
+  readonly #heartbeats = new Heartbeats();
+  /** Since when each heartbeat has awaited its confirmation, by `clock.now()`. */
+  #pending = new Map<Heartbeat, number>();
+  /** The server's clock minus `clock.now()`. It errs on the early side, as the `Date` header has whole seconds. */
+  #offset: number;
+  /** When the server last responded to a list or a watch, by `clock.now()`. Undefined before the first list. */
+  #contactAt: number | undefined;
+  #staleSince: number | undefined;
+  #needsList = false;
+  #isReading = false;
+  #dropWatch: ((error: Error) => void) | undefined;
+
+  constructor(deps: Deps, scope: ListScope, listener: LiveViewListener) {
+    const { clock } = deps;
+    this.#deps = deps;
+    this.#scope = scope;
+    this.#listener = listener;
+    this.#tracker = new ChangeTracker(clock, (change) => listener.changed(change));
+    this.#offset = clock.wall() - clock.now();
+  }
+
+  /** The server's clock: milliseconds since the epoch. */
+  get serverTime(): number {
+    return this.#deps.clock.now() + this.#offset;
+  }
+
+  /** By the server's clock. Undefined while the view is current. */
+  get staleSince(): number | undefined {
+    return this.#staleSince;
+  }
+
+  /** The Leases at the latest time for which they are confirmed. That is the present, unless a confirmation is pending. */
+  snapshot(): Snapshot {
+    // After a sleep, a caller may come before the tick that finds the view stale.
+    const limit = (this.#contactAt ?? Infinity) + WATCH_SECONDS * 1_000 + GRACE_MS + this.#offset;
+    const at = this.#staleSince ?? Math.min(this.serverTime, limit);
+    return new Snapshot(this.#tracker.known, this.#heartbeats.confirmedUntil(at));
+  }
+
+  /**
+   * Runs until the signal aborts.
+   *
+   * @throws LeaseholdError as {@link follow} does
+   */
+  async run(signal: AbortSignal): Promise<void> {
+    const ended = new AbortController();
+    const ticking = this.#tickUntil(ended.signal);
+    try {
+      const deps = { ...this.#deps, requests: this.#withShortWatches() };
+      await Promise.race([follow(deps, this.#scope, this.#followListener(), signal), ticking]);
+    } finally {
+      ended.abort();
+    }
+  }
+
+  #followListener(): FollowListener {
+    return {
+      listed: (listed) => {
+        const now = this.#deps.clock.now();
+        this.#offset = listed.at - now;
+        this.#contactAt = now;
+        this.#staleSince = undefined;
+        this.#needsList = false;
+        this.#heartbeats.listed(listed.facts, listed.at);
+        this.#listener.received?.(listed.facts);
+        this.#tracker.listed(listed);
+        this.#listener.listed(listed);
+      },
+      written: (facts) => {
+        this.#heartbeats.written(facts);
+        this.#listener.received?.([facts]);
+        this.#tracker.written(facts);
+        this.#listener.touched?.(facts);
+      },
+      deleted: (facts) => {
+        this.#heartbeats.deleted(facts);
+        this.#tracker.deleted(facts);
+        this.#listener.touched?.(facts);
+      },
+      interrupted: (failure) => this.#markStale(failure),
+    };
+  }
+
+  #withShortWatches(): Requests {
+    const { requests, clock } = this.#deps;
+    return {
+      request: (request) => requests.request(request),
+      close: () => requests.close(),
+      openWatch: async (path, query, deadline, signal) => {
+        if (this.#needsList) return EXPIRED;
+        const sentAt = clock.now();
+        const short = { ...query, timeoutSeconds: String(WATCH_SECONDS) };
+        const opened = await requests.openWatch(path, short, deadline, signal);
+        if (opened.kind !== 'done') return opened;
+        this.#contactAt = sentAt;
+        if (this.#staleSince !== undefined) {
+          this.#staleSince = undefined;
+          this.#pending.clear();
+          this.#listener.resumed();
+        }
+        return { ...opened, body: this.#droppable(opened.body) };
+      },
+    };
+  }
+
+  #droppable(stream: WatchStream): WatchStream {
+    return {
+      read: (onBytes, onEnd) => {
+        this.#dropWatch = onEnd;
+        stream.read(onBytes, onEnd);
+      },
+      pause: () => stream.pause(),
+      resume: () => stream.resume(),
+      close: () => {
+        this.#dropWatch = undefined;
+        stream.close();
+      },
+    };
+  }
+
+  async #tickUntil(signal: AbortSignal): Promise<void> {
+    for (;;) {
+      await pause(this.#deps.clock, TICK_MS, signal);
+      if (isAborted(signal)) return;
+      if (this.#contactAt !== undefined && this.#staleSince === undefined) {
+        this.#check(this.#contactAt, signal);
+      }
+      this.#listener.tick?.();
+    }
+  }
+
+  #check(contactAt: number, signal: AbortSignal): void {
+    const now = this.#deps.clock.now();
+    const due = this.#heartbeats.unconfirmed(this.serverTime);
+    this.#pending = new Map(due.map((one) => [one, this.#pending.get(one) ?? now]));
+    if (now - contactAt > WATCH_SECONDS * 1_000 + GRACE_MS) {
+      this.#reconnect('the connection has gone silent', contactAt);
+    } else if ([...this.#pending.values()].some((since) => now - since >= GRACE_MS)) {
+      // Another watch from the same version might be behind as well.
+      this.#needsList = true;
+      this.#reconnect('a missing renewal could not be confirmed', contactAt);
+    } else {
+      this.#reportOverdue();
+      if (!this.#isReading) void this.#confirm(due.slice(0, MAX_READS_PER_TICK), signal);
+    }
+  }
+
+  #reconnect(reason: string, contactAt: number): void {
+    const error = new Error(reason);
+    this.#staleSince = contactAt + this.#offset;
+    // The end of an open watch reports the failure.
+    if (this.#dropWatch) this.#dropWatch(error);
+    else this.#markStale(unanswered(error));
+  }
+
+  #markStale(failure: Failure): void {
+    this.#staleSince ??= this.snapshot().at;
+    this.#listener.stale(failure);
+  }
+
+  #reportOverdue(): void {
+    this.#tracker.tick((facts) => this.#heartbeats.isConfirmedOverdue(facts));
+  }
+
+  async #confirm(due: readonly Heartbeat[], signal: AbortSignal): Promise<void> {
+    this.#isReading = true;
+    await Promise.all(due.map(({ facts }) => this.#read(facts, signal)));
+    this.#isReading = false;
+    if (due.length > 0 && this.#staleSince === undefined) this.#reportOverdue();
+  }
+
+  /** Reads by a list with a field selector, as people who may watch need not have the verb `get`. */
+  async #read({ namespace, lease }: Facts, signal: AbortSignal): Promise<void> {
+    // The read happens after this time, however late the response arrives.
+    const sentAt = this.serverTime;
+    const outcome = await this.#deps.requests.request<{ readonly items?: readonly Lease[] }>({
+      method: 'GET',
+      path: collectionPath(namespace),
+      query: { fieldSelector: `metadata.name=${lease}` },
+      deadline: GRACE_MS,
+      signal,
+    });
+    if (outcome.kind !== 'done') return;
+    const facts = unlessThrown(() => outcome.body.items?.map((one) => factsOf(asLease(one))));
+    const { serverTime = sentAt } = outcome;
+    // Our clock may have run faster than the server's since the last list.
+    if (serverTime + 1_000 < sentAt) this.#offset = serverTime - this.#deps.clock.now();
+    for (const one of facts ?? []) this.#heartbeats.read(one, Math.min(sentAt, serverTime));
+  }
+}
