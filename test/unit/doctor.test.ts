@@ -337,6 +337,16 @@ describe('what does not move', () => {
     ]);
   });
 
+  it('reports a possible deadlock after two TTLs, also if those are short', () => {
+    const sessions = ['a-1', 'b-1'].map((name) =>
+      session(name, 1, {}, { leaseDurationSeconds: 3 }),
+    );
+    const found = (waits: number) =>
+      checkDeadlocks(look(...sessions, waited(9, waits), waited(9, waits, 'y', 'b-1', 'a-1')));
+    expect(found(6)).toEqual([]);
+    expect(found(7)).toMatchObject([{ level: 'warning', data: { proof: 'possible' } }]);
+  });
+
   it('is never said to be well while another check has found a lock that nobody gets', () => {
     expect(stuck(lock('x'))).toMatchObject(WELL);
     expect(checkStuck('billing', look(lock('x')), true)).toEqual([]);

@@ -185,6 +185,8 @@ export function blockers(snapshot: Snapshot): SessionFacts[] {
 }
 
 /** Processes that hold one lock for one task, and wait for another one in a second task, soon go on. */
+const LONG_TTLS = 2;
+/** With a long TTL, people should not have to wait for two of them. */
 const LONG_SECONDS = 30;
 const MOST_NAMED = 4;
 
@@ -194,8 +196,10 @@ export function checkDeadlocks(snapshot: Snapshot): Trouble[] {
 
 /** Without those that probably end by themselves. */
 export function lastingDeadlocks(snapshot: Snapshot): DeadlockView[] {
-  const isLong = ({ waitedSeconds }: DeadlockMemberView): boolean =>
-    (waitedSeconds ?? 0) > LONG_SECONDS;
+  const isLong = ({ session, waitsFor, waitedSeconds }: DeadlockMemberView): boolean => {
+    const ttl = snapshot.sessionNamed(waitsFor.namespace, session)?.ttlSeconds ?? Infinity;
+    return (waitedSeconds ?? 0) > Math.min(LONG_SECONDS, LONG_TTLS * ttl);
+  };
   return deadlocksIn(snapshot).filter(
     ({ proof, members }) => proof !== 'possible' || members.every(isLong),
   );
