@@ -40,7 +40,11 @@ test('finds nothing bad where all is well, and leaves nothing behind', async () 
   expect(finished.output).toMatch(/^good +leasehold \d/);
   expect(finished.output).toMatch(/\n0 bad, /);
   expect(finished.output).not.toMatch(/^(bad|warning) .*permitted/m);
-  const longest = Math.max(...finished.output.split('\n').map((line) => line.length));
+  // A command stays on one line, so that it can be pasted.
+  const prose = finished.output
+    .split('\n')
+    .filter((line) => !/^ +\w+ .* --(kube-)?context \S+$/.test(line));
+  const longest = Math.max(...prose.map((line) => line.length));
   expect(longest).toBeLessThanOrEqual(80);
   expect(await leaseNames(cluster, namespace)).toEqual([]);
   await cluster.deleteNamespace(namespace);
@@ -66,7 +70,9 @@ test('tells what is wrong with Leases, and the command that mends it', async () 
     return found('sessions', all)?.level === 'warning' ? all : undefined;
   });
   const remedies = all.map(({ remedy }) => remedy);
-  expect(remedies).toContain(`leasehold revoke dead-1 -n ${fixture().namespace}`);
+  const flags = `--kubeconfig ${fixture().environment.KUBECONFIG} --context `;
+  const revoke = `leasehold revoke dead-1 -n ${fixture().namespace} ${flags}`;
+  expect(remedies).toContainEqual(expect.stringContaining(revoke));
   const release = `leasehold release orphan --force -n ${fixture().namespace}`;
   expect(remedies).toContainEqual(expect.stringContaining(release));
   const bad = all.filter(({ level }) => level === 'bad');

@@ -135,7 +135,9 @@ describe('where the Pods of lock servers cannot be reached', () => {
     expect(code).toBe(69);
     expect(errors.split(message)).toHaveLength(2);
     expect(errors).toContain('resources ["pods/portforward"], verbs ["get", "create"]');
-    expect(errors).toMatch(/kubectl exec orders-\d -n \S+ -- leasehold ls --server orders/);
+    expect(errors).toMatch(
+      /kubectl exec orders-\d -n \S+ --kubeconfig \S+ --context \S+ -- leasehold ls --server orders/,
+    );
   });
 
   test('nothing is forwarded to a server outside of Pods, nor for a command inside of one', async () => {

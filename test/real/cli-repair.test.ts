@@ -221,7 +221,7 @@ describe('resize', () => {
     expect(dry).toMatchObject({ code: 0, errors: '' });
     expect(dry.output).toMatch(/permits +2 now, 0 after this\n +stated +2 by its programs\n/);
     expect(dry.output).toMatch(/held +2 by 1 holder\n +queue +1 waiting, the first for 1 permit\n/);
-    expect(dry.output).toContain(`leasehold resize gpu --permits 2 -n ${namespace}\n`);
+    expect(dry.output).toContain(`leasehold resize gpu --permits 2 -n ${namespace} --kubeconfig `);
     expect(dry.output).toMatch(/^Nobody is let in any more until the number is raised\./m);
     expect(dry.output.split('\n').filter((line) => line.length > 80)).toEqual([]);
     const unasked = await fixture().run('resize', 'gpu', '--permits', '3');

@@ -415,7 +415,7 @@ describe('a state of Terraform', () => {
     expect(rows).toMatchObject([
       {
         ...{ kind: 'terraform', name: 'tfstate-staging-network', lease: LEASE, who: 'anna@ci-7' },
-        ...{ since: NOW - 300_000, command: `terraform force-unlock ${ID}` },
+        ...{ since: NOW - 300_000, command: `TF_WORKSPACE=staging terraform force-unlock ${ID}` },
       },
     ]);
     expect(troubles).toEqual([]);
@@ -428,7 +428,7 @@ describe('a state of Terraform', () => {
       {
         ...{ tone: 'warn', state: 'state locked', since: NOW - 180 * 60_000 },
         sentence: expect.stringMatching(/^anna@ci-7 locked it for apply\./) as string,
-        command: `tofu force-unlock ${ID}`,
+        command: `TF_WORKSPACE=staging tofu force-unlock ${ID}`,
       },
     ]);
     const { rows, troubles } = look(picture, NOW, state(undefined));
@@ -449,6 +449,9 @@ describe('a state of Terraform', () => {
     const lease = state(ID, 180);
     delete lease.metadata.annotations;
     const [row] = look(new Picture(), NOW, lease).rows;
-    expect(row).toMatchObject({ who: 'unknown', command: `terraform force-unlock ${ID}` });
+    expect(row).toMatchObject({
+      who: 'unknown',
+      command: `TF_WORKSPACE=staging terraform force-unlock ${ID}`,
+    });
   });
 });

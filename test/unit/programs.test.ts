@@ -91,7 +91,7 @@ it('says how it is typed as a plugin', async () => {
   const { output } = await start('kubectl-leasehold', 'ls', '--help').finished;
   expect(output).toMatch(/^Usage: kubectl leasehold ls /);
   const { errors } = await start('kubectl-leasehold', 'describe', 'none', '--server', 's').finished;
-  expect(errors).toContain("'kubectl leasehold ls --kind server'");
+  expect(errors).toMatch(/: kubectl leasehold ls --kind server -n billing .* --context here\n/);
 });
 
 it('offers all names of a long list', async () => {

@@ -124,5 +124,5 @@ function flagText(flags: Flags): string {
 
 /** Paths, selectors, email addresses and the names of EKS contexts need no quotes. */
 function quoted(value: string): string {
-  return /^[\w./][\w./:@=-]*$/.test(value) ? value : shellWord(value);
+  return /^[\w./-][\w./:@=-]*$/.test(value) ? value : shellWord(value);
 }
