@@ -101,17 +101,18 @@ describe('the locks of a lock server', () => {
     const hints = async (...words: string[]): Promise<string[]> => {
       const { code, errors } = await served(() => true, ...words);
       expect(code).toBe(words[0] === 'ls' ? 0 : 66);
-      return errors.split('\n').flatMap((line) => /perhaps .*/.exec(line) ?? []);
+      const lines = errors.split('\n').flatMap((line) => /perhaps .*/.exec(line) ?? []);
+      const flags = / --kubeconfig \S+ --context \S+$/;
+      for (const line of lines) expect(line).toMatch(flags);
+      return lines.map((line) => line.replace(flags, ''));
     };
     const onServer = (command: string): string[] => [
       `perhaps on a lock server: leasehold ${command} -n ${namespace} --server orders`,
     ];
-    expect(await hints('describe', 'order/17')).toEqual(onServer("describe 'order/17'"));
-    expect(await hints('release', 'order/17', '--ask')).toEqual(
-      onServer("release 'order/17' --ask"),
-    );
+    expect(await hints('describe', 'order/17')).toEqual(onServer('describe order/17'));
+    expect(await hints('release', 'order/17', '--ask')).toEqual(onServer('release order/17 --ask'));
     expect(await hints('release', 'order/17', '--force')).toEqual(
-      onServer("release 'order/17' --force"),
+      onServer('release order/17 --force'),
     );
     expect(await hints('ls', '--kind', 'lock')).toEqual(onServer('ls'));
     const inLease = [`perhaps it is in a Lease: leasehold describe order-99 -n ${namespace}`];

@@ -223,7 +223,9 @@ describe('resize', () => {
     expect(dry.output).toMatch(/held +2 by 1 holder\n +queue +1 waiting, the first for 1 permit\n/);
     expect(dry.output).toContain(`leasehold resize gpu --permits 2 -n ${namespace} --kubeconfig `);
     expect(dry.output).toMatch(/^Nobody is let in any more until the number is raised\./m);
-    expect(dry.output.split('\n').filter((line) => line.length > 80)).toEqual([]);
+    // A command stays on one line, so that it can be pasted.
+    const prose = dry.output.split('\n').filter((line) => !line.includes('leasehold resize gpu'));
+    expect(prose.filter((line) => line.length > 80)).toEqual([]);
     const unasked = await fixture().run('resize', 'gpu', '--permits', '3');
     expect(unasked).toMatchObject({ code: 80 });
     expect(await fixture().eventsAbout('gpu')).toEqual([]);
