@@ -1,4 +1,4 @@
-import { shellWord } from './text.ts';
+import { shellWord } from './escape.ts';
 
 /**
  * Builds every command that the CLI or the dashboard suggests. A pasted command must reach the cluster that its advice is

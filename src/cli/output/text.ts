@@ -1,25 +1,7 @@
 import stringWidth from 'string-width';
+import { PLAIN } from './escape.ts';
 
-/** Matches nearly all names, which need no further work. */
-const PLAIN = /^[\x20-\x7e]*$/;
-
-/**
- * Escapes characters that would control a terminal or change the direction of writing. Names may
- * contain any character.
- */
-export function printable(text: string): string {
-  if (PLAIN.test(text)) return text;
-  return text.replace(
-    /[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/gu,
-    (character) => `\\u{${(character.codePointAt(0) ?? 0).toString(16)}}`,
-  );
-}
-
-/** Quotes text as one word of a command line, so that it is safe to paste. */
-export function shellWord(text: string): string {
-  if (/^[\w.-]+$/.test(text)) return text;
-  return `'${printable(text).replaceAll("'", String.raw`'\''`)}'`;
-}
+export { printable, shellWord } from './escape.ts';
 
 /** The columns that the text takes in a terminal. */
 export function widthOf(text: string): number {
