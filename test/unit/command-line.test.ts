@@ -121,7 +121,10 @@ describe('a suggested command', () => {
 describe('the sources', () => {
   const program = new Command();
   for (const add of COMMANDS) add(program);
-  const names = program.commands.map((one) => one.name()).join('|');
+  const names = program.commands
+    .filter(({ options }) => options.some(({ long }) => long === '--context'))
+    .map((one) => one.name())
+    .join('|');
   const COMMAND = new RegExp(String.raw`\b(?:leasehold (?:${names}|\$)|(?:kubectl|helm) [a-z$])`);
   /** Names a command without arguments, to say who did something or where to read on. */
   const MENTION =
@@ -129,9 +132,7 @@ describe('the sources', () => {
   /** Not suggestions for the cluster of this process. */
   const EXCEPTIONS = [
     'leasehold $ on Node',
-    'leasehold run --',
     "#   leasehold exec demo -- sh -c 'kubectl get leases; sleep 30'",
-    'leasehold dev did not write it',
     'description.ts leasehold resign --force',
     "ask 'leasehold operator --leader-label' to",
   ];
