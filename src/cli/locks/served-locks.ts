@@ -10,6 +10,8 @@ import type { LockFacts, SessionFacts } from '../../inspect/facts.ts';
 import { listLeases } from '../../inspect/list.ts';
 import {
   attemptOf,
+  endedMeanwhile,
+  entriesOf,
   factsOfServed,
   findServed,
   keyOf,
@@ -29,10 +31,11 @@ import { openForServers, type ClusterFlags } from '../connection-options.ts';
 import { EXIT } from '../exit-codes.ts';
 import { sayElsewhere } from '../elsewhere.ts';
 import { podOf } from '../lock-server/pod-of.ts';
+import { cmd } from '../output/command-line.ts';
 import { counted } from '../output/mode-text.ts';
 import { serverPods } from '../output/server-pods.ts';
 import { serverTroubles } from '../output/server-troubles.ts';
-import { printable, shellWord } from '../output/text.ts';
+import { printable } from '../output/text.ts';
 import { say } from '../stderr.ts';
 import type { Command, Locks, Loser } from './with-locks.ts';
 
@@ -60,7 +63,7 @@ export async function withServer(
   const { service } = serviceNames(name);
   if (!foundBy(await api.get(service), `lock server ${name}`)) {
     say(
-      `no lock server ${printable(name)} in namespace ${namespace}; 'leasehold ls --kind server' lists them`,
+      `no lock server ${printable(name)} in namespace ${namespace}; to list them: ${cmd`leasehold ls --kind server -n ${namespace}`}`,
     );
     return EXIT.noSuchName;
   }
@@ -84,7 +87,7 @@ export async function withServer(
     members.map(({ session }) => session),
   );
   const words = [command, ...(lock === undefined ? [] : [lock]), '--server', name, ...options];
-  const inPod = pod === undefined ? [] : [pod, '-n', namespace, '--', 'leasehold', ...words];
+  const inPod = pod && cmd`kubectl exec ${pod} -n ${namespace} -- leasehold ${words}`;
   // Before the client closes, which takes a moment.
   say(printable(unreachable(name, troubles, inPod)));
   return EXIT.unreachable;
@@ -93,13 +96,13 @@ export async function withServer(
 function unreachable(
   name: string,
   troubles: readonly { readonly address: string; readonly trouble: string | undefined }[],
-  inPod: readonly string[],
+  inPod: string | undefined,
 ): string {
   if (troubles.length === 0) {
     return `the servers of ${name} are taking over from one that has ended: run this again in some seconds`;
   }
   const why = serverTroubles(troubles).join('; ');
-  const command = inPod.length === 0 ? '' : `: kubectl exec ${inPod.map(shellWord).join(' ')}`;
+  const command = inPod ? `: ${inPod}` : '';
   return `${name} cannot be reached from here (${why}); from outside of a cluster its Pods often cannot: then run this in a Pod${command}`;
 }
 
@@ -120,7 +123,7 @@ function servedLocks(
     async list({ output }) {
       const most = process.stdout.isTTY && output !== 'json' ? MOST_IN_TERMINAL : Infinity;
       const { told, total, recovering } = await listServed(server, partitions, most);
-      const { snapshot, locks } = await snapshotOf(cluster, server.name, told);
+      const { snapshot, locks } = await snapshotOf(cluster, server, told);
       const missing = PARTITIONS - partitions.length;
       const parts = (count: number): string =>
         `${counted(count, 'part')} of ${String(PARTITIONS)} of ${printableName}`;
@@ -133,7 +136,7 @@ function servedLocks(
         end() {
           if (locks.length < total && most !== Infinity) {
             say(
-              `these are the first ${String(locks.length)} of ${String(total)} locks; for all of them: leasehold ls --server ${shellWord(server.name)} | less`,
+              `these are the first ${String(locks.length)} of ${String(total)} locks; for all of them: ${cmd`leasehold ls --server ${server.name} -n ${namespace}`} | less`,
             );
           }
           if (recovering.length > 0) {
@@ -159,7 +162,7 @@ function servedLocks(
         await sayElsewhere(['describe', name], cluster, flags);
         return undefined;
       }
-      const { snapshot, locks } = await snapshotOf(cluster, server.name, [told]);
+      const { snapshot, locks } = await snapshotOf(cluster, server, [told]);
       const [facts] = locks as [LockFacts];
       return {
         ...{ snapshot, facts },
@@ -181,7 +184,7 @@ function servedLocks(
           const told = await findServed(server, name);
           const text = JSON.stringify(told ?? null);
           if (text !== before) {
-            const { snapshot } = await snapshotOf(cluster, server.name, told ? [told] : []);
+            const { snapshot } = await snapshotOf(cluster, server, told ? [told] : []);
             tracker.listed(snapshot);
           }
           before = text;
@@ -207,7 +210,7 @@ function servedLocks(
       return {
         record,
         title: `${name} of server ${server.name}`,
-        argument: `${shellWord(name)} --server ${shellWord(server.name)}`,
+        argument: [name, '--server', server.name],
         hearing: 'The holder sees the request at once.',
         async ask(reason, holders) {
           const asked: string[] = [];
@@ -271,7 +274,7 @@ async function take(
 /** These locks, together with the sessions of their holders and waiters. */
 async function snapshotOf(
   { transport, clock, namespace }: Cluster,
-  server: string,
+  server: LockServer,
   told: readonly ToldLock[],
 ): Promise<{ snapshot: Snapshot; locks: readonly LockFacts[] }> {
   const sessions = new Map<string, SessionFacts>();
@@ -282,12 +285,15 @@ async function snapshotOf(
     const listed = await listLeases(transport, clock, scope);
     ({ at } = listed);
     for (const one of listed.facts) if (one.kind === 'session') sessions.set(one.lease, one);
+    for (const session of await endedMeanwhile(server, told, sessions)) {
+      sessions.set(session, unreadSession(session, namespace, at));
+    }
   } catch (error) {
     // Applications may not list them.
     if (!isLeaseholdError(error, 'FORBIDDEN')) throw error;
-    for (const { session } of told.flatMap(({ holders, queue }) => [...holders, ...queue])) {
+    for (const { session } of told.flatMap(entriesOf)) {
       sessions.set(session, unreadSession(session, namespace, at));
     }
   }
-  return snapshotOfServed(told, { namespace, server }, sessions, at);
+  return snapshotOfServed(told, { namespace, server: server.name }, sessions, at);
 }
