@@ -26,6 +26,7 @@ import type { Semaphore, SemaphoreOptions } from '../lock/semaphore.ts';
 import { LockServer } from '../lock-server/client/lock-server.ts';
 import { seldomRenewed, Service } from '../lock-server/client/service.ts';
 import type { Host } from '../lock-server/server/partition-host.ts';
+import type { MemoryBudget } from '../lock-server/server/memory-budget.ts';
 import { PARTITIONS } from '../lock-server/server/messages.ts';
 import { serviceNames } from '../lock-server/server/service-names.ts';
 import type { Endpoint, Network } from '../lock-server/server/network.ts';
@@ -221,9 +222,11 @@ export class Leasehold implements AsyncDisposable {
     name: string,
     {
       signal,
+      memory,
       onReady = () => undefined,
     }: {
       readonly signal: AbortSignal;
+      readonly memory?: MemoryBudget;
       readonly onReady?: (host: Host, endpoint: Endpoint) => void;
     },
     network = this.#network,
@@ -231,7 +234,7 @@ export class Leasehold implements AsyncDisposable {
     const { api, parts, sessions, deaths } = this.#context;
     const shards = this.#shards.shards(serviceNames(name).shards, { count: PARTITIONS });
     const { signal: end, unlink } = linked([signal, this.#ending.signal]);
-    const context = { api, parts, sessions, deaths, shards, network, ttl: this.#ttl };
+    const context = { api, parts, sessions, deaths, shards, network, memory, ttl: this.#ttl };
     try {
       await serve(context, name, end, onReady);
     } finally {

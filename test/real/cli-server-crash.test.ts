@@ -1,5 +1,6 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
+import { connect, type TLSSocket } from 'node:tls';
 import { afterEach, expect, test } from 'vitest';
 import { useFixture } from '../cli/fixture.ts';
 import { childOf, eventually, isAlive, type Program } from '../cli/program.ts';
@@ -82,4 +83,22 @@ test('a lock server ends in order if its supervisor is killed', async () => {
   // Nobody was left to remove it.
   const [, directory = ''] = /LEASEHOLD_SUPERVISOR=\d+:([^\0]+)/.exec(environment) ?? [];
   rmSync(directory, { recursive: true });
+});
+
+test('a lock server accepts only as many connections as its memory limit allows', async () => {
+  const program = fixture().serve('orders', '--ttl', '600s', '--memory-limit', '144Mi');
+  started.push(program);
+  const [, port] = await program.said(/:(\d+); its memory limit allows 185 connections;/);
+  let received = '';
+  const sockets: TLSSocket[] = [];
+  // The server closes silent connections after some seconds, so a slow machine may need more than 186.
+  while (!received.includes('refused') && sockets.length < 2_000) {
+    // The certificate is made by the server that the test has started.
+    const socket = connect({ host: '127.0.0.1', port: Number(port), rejectUnauthorized: false });
+    sockets.push(socket);
+    socket.on('data', (bytes: Buffer) => (received += String(bytes))).on('error', () => undefined);
+    await new Promise((resolve) => socket.once('secureConnect', resolve).once('close', resolve));
+  }
+  for (const socket of sockets) socket.destroy();
+  expect(received).toContain('the server has 185 connections, which is the limit');
 });

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { pause } from '../../src/base/clock.ts';
 import { atLast } from '../../src/base/soon.ts';
 import type { NameList } from '../../src/lock-server/server/admission.ts';
+import { MemoryBudget } from '../../src/lock-server/server/memory-budget.ts';
 import { Host } from '../../src/lock-server/server/partition-host.ts';
 import { PROTOCOL } from '../../src/lock-server/server/messages.ts';
 import { Host as Machine } from '../../src/testing/virtual/host.ts';
@@ -17,10 +18,10 @@ class TestHost {
   readonly host: Host;
   #reading = 0;
 
-  constructor(limits = LIMITS) {
+  constructor(limits = LIMITS, memory = new MemoryBudget()) {
     const clock = new Machine(this.time);
     this.host = new Host({
-      ...{ clock, limits, ttl: 12_500 },
+      ...{ clock, limits, memory, ttl: 12_500 },
       isGenuine: async () => {
         this.reads += 1;
         this.#reading += 1;
@@ -63,6 +64,53 @@ class TestHost {
 function hi(session: string, connection = 1): unknown[] {
   return ['hi', PROTOCOL, session, 'uid', 'secret', connection];
 }
+
+describe('a lock server whose locks fill its memory', () => {
+  const request = (id: number): unknown[] => [
+    ...[id, `order-${String(id)}`, 'exclusive', 1, 1],
+    JSON.stringify({ note: 'x'.repeat(2_000) }),
+  ];
+
+  /** Its budget is 16 MiB, and each request counts about 5.3 KB. */
+  async function fill() {
+    const limits = { connections: 100, ofClient: 5_000, ofLock: 10, ofPartition: 5_000 };
+    const server = new TestHost(limits, new MemoryBudget(144 * 2 ** 20));
+    server.serve(() => true);
+    const client = server.connect();
+    client.say(hi('a'));
+    await server.time.advance(100);
+    client.say(['hello', 3, 7, [], [], true]);
+    for (let id = 1; id <= 4_000; id += 1) client.say(['get', 3, ...request(id)]);
+    await server.time.advance(100);
+    return { server, client };
+  }
+
+  it('rejects further requests until locks are released', async () => {
+    const { server, client } = await fill();
+    expect(server.host.figures.entries).toBeGreaterThan(2_900);
+    expect(server.host.figures.entries).toBeLessThan(3_100);
+    expect(client.heard.at(-1)).toEqual([
+      ...['no', 3, 4_000, 'SERVER_LIMIT'],
+      expect.stringContaining('memory'),
+    ]);
+    client.say(['free', 3, 1], ['free', 3, 2], ['get', 3, ...request(4_001)]);
+    await server.time.advance(100);
+    expect(client.kinds().at(-1)).toBe('got');
+  });
+
+  it('lets a holder reconnect, but accepts fewer connections than its limit', async () => {
+    const { server } = await fill();
+    const { entries } = server.host.figures;
+    const again = server.connect();
+    again.say(hi('a', 2));
+    await server.time.advance(100);
+    expect(again.kinds()).toContain('welcome');
+    for (let count = 0; count < 50; count += 1) server.connect();
+    expect(server.host.figures.connections).toBeLessThan(20);
+    expect(server.host.figures.entries).toBe(entries);
+    expect(again.isOpen).toBe(true);
+  });
+});
 
 describe('the connections of a lock server', () => {
   it('are there for clients, however many say nothing', async () => {

@@ -1,4 +1,5 @@
-import { createServer } from 'node:net';
+import { once } from 'node:events';
+import { connect as connectTcp, createServer } from 'node:net';
 import { connect } from 'node:tls';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Lines } from '../../src/lock-server/server/messages.ts';
@@ -46,6 +47,39 @@ describe('the connections of lock servers', () => {
     expect(await all.promise).toBe(said.join(''));
     channel.destroy();
     listening.close();
+  });
+
+  it('evict the oldest handshake at the socket limit, and never an established client', async () => {
+    // The handshake timeout of the client cannot end a connection.
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const network = tlsNetwork({ port: 0, host: '127.0.0.1', maxSockets: 2 });
+    const listening = await network.listen((channel) => ({
+      ...silent,
+      received: (text) => channel.write(text),
+    }));
+    onTestFinished(() => listening.close());
+    const closed: string[] = [];
+    const join = (name: string): Promise<string> =>
+      new Promise((resolve) => {
+        const channel = network.dial(listening, {
+          opened: () => channel.write('accepted'),
+          received: resolve,
+          closed: () => {
+            closed.push(name);
+            resolve('closed');
+          },
+        });
+        onTestFinished(() => channel.destroy());
+      });
+    expect(await join('first')).toBe('accepted');
+    const idle = connectTcp(Number(listening.address.split(':').at(-1)), '127.0.0.1');
+    const evicted = new Promise((resolve) => idle.on('error', resolve).on('close', resolve));
+    await once(idle, 'connect');
+    expect(await join('second')).toBe('accepted');
+    await evicted;
+    expect(await join('third')).toBe('closed');
+    expect(closed).toEqual(['third']);
   });
 
   it('are read as the same lines wherever they are cut, unless one is too long', () => {

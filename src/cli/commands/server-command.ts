@@ -9,11 +9,13 @@ import {
   type ConnectionFlags,
 } from '../connection-options.ts';
 import { parseAddress } from '../../lock-server/server/address.ts';
+import { MAX_CONNECTIONS, MemoryBudget } from '../../lock-server/server/memory-budget.ts';
 import type { Host } from '../../lock-server/server/partition-host.ts';
 import { membersOf } from '../../lock-server/server/service-names.ts';
 import type { Endpoint } from '../../lock-server/server/network.ts';
 import { SUPERVISED_SERVER, becomeSupervisor } from '../become-supervisor.ts';
 import { exitCodeOfSignal, plainExitCodesHelp } from '../exit-codes.ts';
+import { memoryLimitOf } from '../lock-server/memory-limit.ts';
 import { portOf } from '../port-of.ts';
 import { SignalHandling } from '../signal-receiver.ts';
 import { say } from '../stderr.ts';
@@ -23,6 +25,7 @@ interface ServerFlags extends ConnectionFlags {
   readonly advertise?: string;
   readonly ttl: string;
   readonly httpPort: string;
+  readonly memoryLimit?: string;
 }
 
 const MANUAL = `
@@ -70,6 +73,10 @@ export function addServerCommand(program: Command): void {
       '--http-port <number>',
       'port of /metrics, /healthz and /readyz; 0 for any free port',
       '8080',
+    )
+    .option(
+      '--memory-limit <amount>',
+      'accept only the connections and locks that fit, such as 512Mi (default: the limit of the container)',
     );
   addConnectionOptions(command)
     .addHelpText('after', MANUAL + EXIT_CODES)
@@ -106,6 +113,7 @@ async function runServer(
   const port = portOf('--port', flags.port);
   const httpPort = portOf('--http-port', flags.httpPort);
   const advertise = advertised(flags.advertise, process.env.POD_IP);
+  const memory = new MemoryBudget(memoryLimitOf(flags.memoryLimit));
   const [{ tlsNetwork }, { ServerMetrics }, { serveProbes }] = await Promise.all([
     import('../../lock-server/server/tls-network.ts'),
     import('../server-metrics.ts'),
@@ -126,13 +134,17 @@ async function runServer(
         `--advertise names port ${String(probes.port)}, which has the metrics here: it must lead to --port`,
       );
     }
-    const network = tlsNetwork({ port, advertise });
+    const network = tlsNetwork({ port, advertise, maxSockets: memory.maxSockets });
+    const capacity =
+      memory.maxConnections < MAX_CONNECTIONS
+        ? `; its memory limit allows ${String(memory.maxConnections)} connections`
+        : '';
     const onReady = (host: Host, { address }: Endpoint): void => {
       metrics.host = host;
-      say(`serves ${name} at ${address}; metrics at port ${String(probes.port)}`);
+      say(`serves ${name} at ${address}${capacity}; metrics at port ${String(probes.port)}`);
     };
     const serve = (signal: AbortSignal): Promise<void> =>
-      leasehold.serve(name, { signal, onReady }, network);
+      leasehold.serve(name, { signal, memory, onReady }, network);
     if (advertise ?? process.env.KUBERNETES_SERVICE_HOST) await serve(signals.waiting);
     else {
       const { serveIfReachable } = await import('../lock-server/cut-off.ts');

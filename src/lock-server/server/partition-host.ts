@@ -2,6 +2,7 @@ import type { Clock } from '../../base/clock.ts';
 import { Turns } from '../../cluster/turns.ts';
 import { Admission, type AboutPartition, type NameList } from './admission.ts';
 import { Connection, type ConnectionOwner } from './connection.ts';
+import type { MemoryBudget } from './memory-budget.ts';
 import {
   PROTOCOL,
   type Claim,
@@ -33,6 +34,7 @@ export interface HostOptions {
   /** For how long a client counts after its last message: milliseconds. */
   readonly ttl: number;
   readonly limits: Limits & { readonly connections: number };
+  readonly memory?: MemoryBudget;
   /** Whether this secret belongs to the session. Rejects if that cannot be found out now. */
   readonly isGenuine: (session: string, uid: string, secret: string) => Promise<boolean>;
   /** Watches the session of a client that has gone, until the returned function is called. */
@@ -109,17 +111,18 @@ export class Host implements ConnectionOwner {
   }
 
   readonly accept = (channel: Channel): ChannelListener => {
-    const { clock, limits } = this.#options;
+    const { clock } = this.#options;
     const connection = new Connection(channel, this, clock);
     this.#connections.add(connection);
     this.#strangers.add(connection);
+    const limit = this.#exceededLimit();
     if (this.#isClosed) {
       connection.refuse('the server ends');
-    } else if (this.#connections.size > limits.connections) {
+    } else if (limit !== undefined) {
       this.#counts.refused += 1;
       // Who says nothing keeps nobody out.
       const [first = connection] = this.#strangers;
-      first.refuse(`the server has ${String(limits.connections)} connections, which is the limit`);
+      first.refuse(`${limit}, which is the limit`);
     }
     return connection;
   };
@@ -156,6 +159,8 @@ export class Host implements ConnectionOwner {
     });
     const partition: Partition = new Partition({
       ...{ number, epoch, awaited, limits, onFull, counts: this.#counts },
+      isOutOfMemory: () =>
+        this.#options.memory?.fitsAnotherLock(this.#connections.size, this.#entryBytes()) === false,
       wall: () => clock.wall(),
       tell: this.#tell,
       onRecovered: () => {
@@ -255,6 +260,23 @@ export class Host implements ConnectionOwner {
     const { session, uid } = client;
     if (!this.partitions.some((partition) => partition.has(session))) return;
     client.unwatch = this.#options.untilDead(session, uid, () => this.#died(session));
+  }
+
+  /** Describes the limit that the present connections exceed, if any. */
+  #exceededLimit(): string | undefined {
+    const { limits, memory } = this.#options;
+    const { size } = this.#connections;
+    if (size > limits.connections)
+      return `the server has ${String(limits.connections)} connections`;
+    return memory?.fitsConnections(size, this.#entryBytes()) === false
+      ? 'connections and locks use all the memory of the server'
+      : undefined;
+  }
+
+  #entryBytes(): number {
+    let bytes = 0;
+    for (const { partition } of this.#served.values()) bytes += partition.entryBytes;
+    return bytes;
   }
 
   /** The client whose present connection this is. */

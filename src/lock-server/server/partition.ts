@@ -7,6 +7,7 @@ import {
   type Entry,
   type KeptLock,
 } from './kept-lock.ts';
+import { bytesOf } from './memory-budget.ts';
 import { hashOf, type LockRequest, type Claim, type FromPartition } from './messages.ts';
 
 /** What one partition keeps at most; beyond that it refuses. */
@@ -31,6 +32,8 @@ export interface PartitionOptions {
    */
   readonly awaited: Clients | undefined;
   readonly limits: Limits;
+  /** Whether the server has no memory for new requests. Holds and waits from an earlier owner are still accepted. */
+  readonly isOutOfMemory?: () => boolean;
   /** Grants, and requests beyond a limit: counted here, for metrics. */
   readonly counts: { granted: number; refused: number };
   readonly wall: () => number;
@@ -53,6 +56,8 @@ export class Partition {
   isRecovering = true;
   /** Holds and waits in all. */
   entries = 0;
+  /** The estimated memory of all holds and waits. */
+  entryBytes = 0;
   readonly #clients = new Map<string, Map<number, Entry>>();
   /** Undefined if unknown, or after the recovery. */
   #awaited: Awaited | undefined;
@@ -184,7 +189,9 @@ export class Partition {
           ? `${String(limits.ofLock)} callers wait for the lock`
           : this.entries >= limits.ofPartition
             ? `this part of the server has ${String(limits.ofPartition)} holders and waiters`
-            : undefined;
+            : this.#options.isOutOfMemory?.()
+              ? 'connections and locks use all the memory of the server'
+              : undefined;
     if (limit !== undefined) {
       this.#options.counts.refused += 1;
       refuse('SERVER_LIMIT', `${limit}, which is the limit`);
@@ -331,6 +338,7 @@ export class Partition {
     };
     this.#of(client).set(id, entry);
     this.entries += 1;
+    this.entryBytes += bytesOf(entry);
     return entry;
   }
 
@@ -369,6 +377,7 @@ export class Partition {
     const { client, id, holds, lock } = entry;
     if (!this.#clients.get(client)?.delete(id)) return;
     this.entries -= 1;
+    this.entryBytes -= bytesOf(entry);
     const among = holds ? lock.holders : lock.queue;
     if (among.length === 1) among.pop();
     else among.splice(among.indexOf(entry), 1);

@@ -13,6 +13,7 @@ import type { OwnedShard } from '../../teams/tending.ts';
 import { withIdle } from './awaited.ts';
 import { Endpoints } from './address.ts';
 import { Host } from './partition-host.ts';
+import { MemoryBudget } from './memory-budget.ts';
 import { MOST_OF_CLIENT } from './messages.ts';
 import { serviceNames } from './service-names.ts';
 import type { Endpoint, Listening, Network } from './network.ts';
@@ -40,7 +41,6 @@ const MOST_WATCHED = 100;
 const UNSEEN_SECONDS = 3_600;
 
 export const LIMITS = {
-  connections: 10_000,
   ofClient: MOST_OF_CLIENT,
   ofLock: 10_000,
   ofPartition: 50_000,
@@ -51,6 +51,8 @@ export interface ServeContext extends TermContext {
   readonly deaths: Deaths;
   readonly shards: Shards;
   readonly network: Network;
+  /** Without it, memory is not limited. */
+  readonly memory?: MemoryBudget | undefined;
   /** The ttl of this process's session: milliseconds. */
   readonly ttl: number;
 }
@@ -67,14 +69,15 @@ export async function serve(
   signal: AbortSignal,
   onReady: (host: Host, endpoint: Endpoint) => void,
 ): Promise<void> {
-  const { api, parts, sessions, shards, network } = context;
+  const { api, parts, sessions, shards, network, memory = new MemoryBudget() } = context;
   const { clock } = parts;
   // After a deletion of its Pod by force it has two seconds to hand over.
   sessions.watch();
   const names = serviceNames(name);
   const ttl = context.ttl * CLIENT_TTLS;
   const host = new Host({
-    ...{ clock, ttl, limits: LIMITS, answer },
+    ...{ clock, ttl, memory, answer },
+    limits: { connections: memory.maxConnections, ...LIMITS },
     isGenuine: async (session, uid, secret) => {
       const read = await api.get(session);
       if (isMissing(read)) return false;

@@ -1,5 +1,5 @@
-import type { AddressInfo, OnReadOpts } from 'node:net';
-import type { ConnectionOptions, TLSSocket } from 'node:tls';
+import type { AddressInfo, OnReadOpts, Socket } from 'node:net';
+import type { ConnectionOptions, Server, TLSSocket } from 'node:tls';
 import { networkInterfaces } from 'node:os';
 import type { Duplex } from 'node:stream';
 import { StringDecoder } from 'node:string_decoder';
@@ -22,6 +22,8 @@ export interface ListenOptions {
   readonly advertise?: ReturnType<typeof parseAddress>;
   /** The only address at which it listens; all of this machine by default. */
   readonly host?: string | undefined;
+  /** The limit of open sockets, including those in their TLS handshake; none by default. */
+  readonly maxSockets?: number;
 }
 
 /**
@@ -102,7 +104,7 @@ function writeGathered(socket: TLSSocket, text: string): void {
 
 async function listen(
   accept: (channel: Channel) => ChannelListener,
-  { port, host, advertise }: ListenOptions,
+  { port, host, advertise, maxSockets = Infinity }: ListenOptions,
 ): Promise<Listening> {
   const { certificate, key } = createServingCertificate(Date.now(), 'leasehold-server');
   const server = builtins.tls.createServer(
@@ -114,6 +116,7 @@ async function listen(
       socket.on('data', (text) => listener.received(String(text)));
     },
   );
+  limitSockets(server, maxSockets);
   // A client that breaks the handshake is no error of the server.
   server.on('tlsClientError', (_, socket) => socket.destroy());
   await new Promise<void>((resolve, reject) => {
@@ -130,6 +133,32 @@ async function listen(
     key: keyOf(new builtins.crypto.X509Certificate(certificate).raw) ?? '',
     close: () => void server.close(),
   };
+}
+
+/**
+ * A socket needs memory before its handshake is complete, when the connection limit does not count it yet. Above `max`,
+ * the oldest handshake is evicted. Node's `maxConnections` drops the newest, so idle sockets could keep clients out.
+ */
+function limitSockets(server: Server, max: number): void {
+  let open = 0;
+  /** By the addresses of both ends, which is all that a TCP socket and its TLS socket share in public. */
+  const handshakes = new Map<string, Socket>();
+  const idOf = ({ localAddress, remoteAddress, remotePort }: Socket): string =>
+    [localAddress, remoteAddress, remotePort].join(' ');
+  server.on('secureConnection', (socket) => handshakes.delete(idOf(socket)));
+  server.on('connection', (socket: Socket) => {
+    const id = idOf(socket);
+    open += 1;
+    handshakes.set(id, socket);
+    socket.once('close', () => {
+      open -= 1;
+      if (handshakes.get(id) === socket) handshakes.delete(id);
+    });
+    const [oldest] = handshakes;
+    if (open <= max || !oldest) return;
+    handshakes.delete(oldest[0]);
+    oldest[1].destroy();
+  });
 }
 
 function channelOf(socket: TLSSocket, closed: (why: string) => void): Channel {
