@@ -17,7 +17,9 @@ export interface ApplicationSettings {
   readonly ttlSeconds: number;
   /** The name of the lock servers that have its locks. Without, they are in Leases. */
   readonly lockServers?: string;
-  /** Released versions do not have it. */
+  /** For tests in which no leader dies: no stall can end its terms. */
+  readonly hasLongTerms?: boolean;
+  /** The first two releases do not have it. */
   readonly restAfter?: string;
   /** When its daily jobs are due. */
   readonly cron: string;
@@ -27,6 +29,7 @@ export interface ApplicationSettings {
 
 /** Short, so that a dead leader is followed soon, but not by the stalls of a busy machine. */
 const TERM = { leaseDuration: '10s', renewDeadline: '7s', retryPeriod: '400ms' } as const;
+const LONG_TERM = { leaseDuration: '600s', renewDeadline: '400s', retryPeriod: '1s' } as const;
 
 const settings = JSON.parse(process.env.APPLICATION ?? '{}') as ApplicationSettings;
 const { connect } = (await import(settings.library)) as typeof Library;
@@ -64,7 +67,8 @@ const client = await connect({
 });
 const locks: Locks = lockServers === undefined ? client : client.server(lockServers);
 const history = new HistoryWriter(settings.history);
-const electionOf = (name: string) => client.election(name, { ...TERM, identity });
+const timings = settings.hasLongTerms ? LONG_TERM : TERM;
+const electionOf = (name: string) => client.election(name, { ...timings, identity });
 const contention = new Contention({ client, locks }, electionOf('director'), history);
 const held = new Map<string, Held | HeldAll>();
 const ending = new AbortController();
@@ -78,7 +82,7 @@ const work = {
   begin: (): Promise<void> => Promise.resolve(),
   lock: async (name: string): Promise<bigint> => {
     const metadata = { by: identity };
-    const hold = await locks.lock(name, { lockDelay: 0 }).acquire({ timeout: '1m', metadata });
+    const hold = await locks.lock(name, { lockDelay: 0 }).acquire({ timeout: '10m', metadata });
     held.set(name, hold);
     return hold.fence;
   },

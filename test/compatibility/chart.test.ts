@@ -1,6 +1,6 @@
-import { readFileSync } from 'node:fs';
+import { globSync, readFileSync } from 'node:fs';
 import { cp } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { useDirectory } from '../cli/directory.ts';
 import { chart, findHelm, template } from '../chart/helm.ts';
@@ -66,14 +66,17 @@ function refused(before: Schema, now: Schema | boolean | undefined, at = 'values
 
 describe('what is installed', () => {
   const root = join(import.meta.dirname, '../..');
-  const values = [
+  /** The files with which the release tested its own chart. */
+  const files = globSync(join(PACKAGES.released, 'test/chart/*.yaml'));
+  const values: [string, string[]][] = [
     ['no values', []],
-    ['many values', ['-f', 'test/chart/everything.yaml']],
-  ] as const;
+    ...files.map((file): [string, string[]] => [basename(file), ['-f', file]]),
+  ];
   /** As `helm upgrade --reuse-values` has it: new templates, without the defaults of new values. */
   const reused = useDirectory();
 
   beforeAll(async () => {
+    expect(files).not.toEqual([]);
     await findHelm();
     await cp(join(root, chart), reused(), { recursive: true });
     await cp(join(PACKAGES.released, chart, 'values.yaml'), reused('values.yaml'));

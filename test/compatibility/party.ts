@@ -31,6 +31,10 @@ export class Application {
     return this.#worker.call(work, input);
   }
 
+  signal(signal: 'SIGSTOP' | 'SIGCONT'): void {
+    process.kill(this.#worker.pid, signal);
+  }
+
   kill(): Promise<void> {
     return this.#worker.kill();
   }
@@ -76,7 +80,7 @@ export class Party implements AsyncDisposable {
     version: Version,
     identity: string,
     ttlSeconds = 15,
-    how: Pick<ApplicationSettings, 'lockServers' | 'restAfter'> = {},
+    how: Pick<ApplicationSettings, 'lockServers' | 'restAfter' | 'hasLongTerms'> = {},
   ): Promise<Application> {
     // Those that came before may have had the same name.
     const process = `${identity}.${String(this.#histories.length)}`;
@@ -90,14 +94,14 @@ export class Party implements AsyncDisposable {
   }
 
   /** An application whose locks are on the lock servers. */
-  joinServed(version: Version, identity: string): Promise<Application> {
-    return this.join(version, identity, 15, { lockServers: LOCK_SERVERS });
+  joinServed(version: Version, identity: string, ttlSeconds = 15): Promise<Application> {
+    return this.join(version, identity, ttlSeconds, { lockServers: LOCK_SERVERS });
   }
 
   /** Starts one of the lock servers, and resolves when it serves. */
-  async serveLocks(version: Version): Promise<Program> {
+  async serveLocks(version: Version, ...options: readonly string[]): Promise<Program> {
     const ports = ['--port', '0', '--http-port', '0', '--advertise', '127.0.0.1'];
-    const server = this.start(version, 'server', LOCK_SERVERS, ...ports);
+    const server = this.start(version, 'server', LOCK_SERVERS, ...ports, ...options);
     this.#lockServers.push(server);
     await eventually('the lock server', () => /serves orders/.test(server.errors));
     return server;

@@ -11,7 +11,10 @@ let older: Application;
 /** Something of each kind, of which each version has written some. */
 beforeAll(async () => {
   party = await Party.begin('released');
-  const all = await Promise.all(VERSIONS.map((version) => party.join(version, version)));
+  // Nothing here is about expiry. `resign` also waits for the leader for as long as a term lasts.
+  const all = await Promise.all(
+    VERSIONS.map((version) => party.join(version, version, 300, { hasLongTerms: true })),
+  );
   for (const one of all) {
     await one.asks('lock', `lock-${one.name}`);
     await one.asks('read', 'book');

@@ -9,10 +9,15 @@ interface Released {
 export const RELEASES = {
   ecec1ab33d83: {
     build: ['node_modules/typescript/bin/tsc', '-p', 'tsconfig.build.json'],
-    // It has none of this, and the later one has all of its commands.
-    without: ['served', 'jobs', 'modules', 'command-line'],
+    // It has none of these features, and the latest release has all of its commands.
+    without: ['served', 'jobs', 'modules', 'command-line', 'sidecar', 'handover'],
   },
   '22013ae2d0fb': {
+    build: ['scripts/build.ts'],
+    // It has no sidecar, and stores neither last terms nor clients for a crash. The latest release has all of its commands.
+    without: ['command-line', 'sidecar', 'handover'],
+  },
+  b5bcb80423be: {
     build: ['scripts/build.ts'],
     without: [],
   },
