@@ -14,8 +14,8 @@ export const RELEASES = {
   },
   '22013ae2d0fb': {
     build: ['scripts/build.ts'],
-    // It has no sidecar, and stores neither last terms nor clients for a crash. The latest release has all of its commands.
-    without: ['command-line', 'sidecar', 'handover'],
+    // It has no sidecar, and stores neither last terms nor clients for a crash.
+    without: ['sidecar', 'handover'],
   },
   b5bcb80423be: {
     build: ['scripts/build.ts'],
