@@ -1,0 +1,158 @@
+package leasehold
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"math"
+	"net/http"
+	"net/url"
+	"time"
+)
+
+// Forever is a wait that only the context ends.
+const Forever time.Duration = math.MaxInt64
+
+const (
+	// The sidecar rejects longer durations, so a longer wait takes several requests.
+	maxWait = 24 * 24 * time.Hour
+	// How much later than its wait a response may arrive.
+	responseGrace = 5 * time.Second
+	// How long an acquisition that has failed may take to withdraw its request.
+	withdrawTimeout = 2 * time.Second
+)
+
+// claim describes a request for a lock, a leadership or a run of a job.
+type claim struct {
+	path  string
+	query url.Values
+	wait  time.Duration
+	// A request that does not wait can take this long if the holder seems dead.
+	lockDelay time.Duration
+	// A job takes no wait, and records an outcome when it is released.
+	isJob bool
+	// allowNested turns off the check for ErrReentrant.
+	allowNested bool
+}
+
+// grant is the sidecar's response to an acquisition, a renewal or a poll.
+type grant struct {
+	ID               string
+	Fence            Fence
+	HeldFor, Waited  float64 // In seconds.
+	ReleaseRequested *string
+	Tick             time.Time
+	TryNumber        int
+}
+
+// deadline counts from before the request, so a delayed response cannot extend it.
+func (g grant) deadline(sentAt time.Time) time.Time {
+	return sentAt.Add(time.Duration((g.Waited + g.HeldFor) * float64(time.Second)))
+}
+
+// holdKey finds the hold of a lock in the contexts that derive from it.
+type holdKey struct {
+	sender *sender
+	url    string
+}
+
+func (c *Client) acquire(ctx context.Context, claim claim) (*Hold, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	key := holdKey{c.sender, c.url + claim.path}
+	if outer, ok := ctx.Value(key).(*Hold); ok && !claim.allowNested && outer.Valid() {
+		return nil, fmt.Errorf("%w: %s", ErrReentrant, claim.path)
+	}
+	var random [16]byte
+	rand.Read(random[:])
+	id := hex.EncodeToString(random[:])
+	claim.query.Set("id", id)
+	path := claim.path + "/" + id
+
+	granted, sentAt, mayHold, err := c.request(ctx, claim)
+	if err == nil && granted.ID != id {
+		err = c.unexpectedResponse(http.StatusBadGateway, []byte("200 without the id of the request"))
+	}
+	if err == nil && isPast(granted.deadline(sentAt)) {
+		// The response was delayed, or this process was paused. The sidecar may still have the hold.
+		sentAt = time.Now()
+		err = c.send(ctx, http.MethodPut, path, responseGrace, &granted)
+		if err == nil && isPast(granted.deadline(sentAt)) {
+			err = ErrLost
+		}
+	}
+	if err != nil {
+		if mayHold {
+			// If this fails, too, the hold expires because nobody renews it.
+			withdrawal := path + claim.releaseQuery(err)
+			_ = c.send(context.WithoutCancel(ctx), http.MethodDelete, withdrawal, withdrawTimeout, nil)
+		}
+		return nil, err
+	}
+	hold := &Hold{client: c, claim: claim, path: path, granted: granted}
+	hold.start(context.WithValue(ctx, key, hold), granted.deadline(sentAt))
+	if observer, ok := c.sender.RoundTripper.(holdObserver); ok {
+		observer.ObserveHold(id, func() { _ = hold.poll(0, responseGrace) })
+	}
+	return hold, nil
+}
+
+// holdObserver is implemented by the fake in leaseholdtest. The fake calls refresh
+// when it changes a hold, so that a test sees the change without waiting.
+type holdObserver interface {
+	ObserveHold(id string, refresh func())
+}
+
+// request sends the POST until there is a definite response or the wait is over.
+// The id makes it idempotent. mayHold reports whether any attempt may have been granted.
+func (c *Client) request(ctx context.Context, claim claim) (granted grant, sentAt time.Time, mayHold bool, err error) {
+	deadline := time.Now().Add(max(claim.wait, 0))
+	for attempt := 1; ; attempt++ {
+		wait := min(max(time.Until(deadline), 0), maxWait).Round(time.Millisecond)
+		timeout := wait + responseGrace
+		if wait == 0 {
+			timeout = requestTimeout + claim.lockDelay
+		}
+		if !claim.isJob {
+			claim.query.Set("wait", milliseconds(wait))
+		}
+		sentAt = time.Now()
+		err = c.send(ctx, http.MethodPost, claim.path+"?"+claim.query.Encode(), timeout, &granted)
+		var rejection *Error
+		if !errors.As(err, &rejection) || rejection.Status >= http.StatusInternalServerError {
+			mayHold = true
+		}
+		if errors.Is(err, ErrTimeout) && wait == maxWait {
+			continue
+		}
+		// Even a request that does not wait is repeated once, in case its response was lost.
+		if !errors.Is(err, ErrUnavailable) || (attempt > 1 && !time.Now().Before(deadline)) {
+			return granted, sentAt, mayHold, err
+		}
+		if attempt == 2 {
+			c.warn("waiting for the sidecar", err)
+		}
+		sleep(ctx, min(retryInterval, time.Until(deadline)))
+		if ctx.Err() != nil {
+			return granted, sentAt, mayHold, fmt.Errorf("%w: %w", ctx.Err(), err)
+		}
+	}
+}
+
+// releaseQuery returns the query of the DELETE for work that ended with this error.
+func (c claim) releaseQuery(err error) string {
+	if !c.isJob || err == nil {
+		return ""
+	}
+	return "?" + url.Values{"outcome": {"failed"}, "error": {fmt.Sprintf("%.512s", err.Error())}}.Encode()
+}
+
+// isPast checks both clocks: the monotonic clock can stop while the machine is
+// suspended, and the wall clock can be set back.
+func isPast(deadline time.Time) bool {
+	now := time.Now()
+	return !now.Before(deadline) || !now.Round(0).Before(deadline.Round(0))
+}

@@ -1,0 +1,135 @@
+package leasehold
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"net/url"
+	"os"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+)
+
+const (
+	defaultURL = "http://127.0.0.1:7117"
+	// The sidecar gives up on the API server before this timeout.
+	requestTimeout = 30 * time.Second
+	retryInterval  = 200 * time.Millisecond
+)
+
+// The sidecar is on localhost, so this transport ignores the proxy variables.
+var defaultSender = &sender{&http.Transport{MaxIdleConnsPerHost: 16, IdleConnTimeout: time.Minute}}
+
+var serverSuffix = regexp.MustCompile(`/servers/[^/]+$`)
+
+// sender makes a transport comparable by pointer.
+type sender struct{ http.RoundTripper }
+
+// Client talks to one sidecar. It is safe for concurrent use and needs no closing.
+type Client struct {
+	url    string
+	server string // "/servers/NAME" for the locks of a lock server, otherwise empty.
+	sender *sender
+	logger *slog.Logger
+}
+
+// An Option configures a [Client].
+type Option func(*Client)
+
+// WithURL sets the URL of the sidecar. The default is the environment variable
+// LEASEHOLD_URL, or else http://127.0.0.1:7117.
+func WithURL(url string) Option { return func(c *Client) { c.url = url } }
+
+// WithTransport sets the transport for all requests, for example to trace them.
+func WithTransport(transport http.RoundTripper) Option {
+	return func(c *Client) { c.sender = &sender{transport} }
+}
+
+// WithLogger sets where the client reports that it waits for an unavailable
+// sidecar, or could not release a lock. The default is [slog.Default].
+func WithLogger(logger *slog.Logger) Option { return func(c *Client) { c.logger = logger } }
+
+// New returns a client. It does not connect, and only fails if the URL is invalid.
+func New(options ...Option) (*Client, error) {
+	c := &Client{url: cmp.Or(os.Getenv("LEASEHOLD_URL"), defaultURL), sender: defaultSender}
+	for _, option := range options {
+		option(c)
+	}
+	parsed, err := url.Parse(c.url)
+	if err != nil || parsed.Host == "" || strings.ContainsAny(c.url, "?#") ||
+		(parsed.Scheme != "http" && parsed.Scheme != "https") {
+		return nil, invalid(fmt.Sprintf("the URL of the sidecar must look like %s, not %q", defaultURL, c.url))
+	}
+	c.url = strings.TrimRight(c.url, "/")
+	c.server = serverSuffix.FindString(strings.TrimRight(parsed.EscapedPath(), "/"))
+	c.url = strings.TrimSuffix(c.url, c.server)
+	return c, nil
+}
+
+// Server returns a client whose locks are on the lock server with this name.
+// Elections and jobs are always in Leases.
+func (c *Client) Server(name string) *Client {
+	served := *c
+	served.server = "/servers/" + url.PathEscape(name)
+	return &served
+}
+
+func (c *Client) warn(message string, err error) {
+	cmp.Or(c.logger, slog.Default()).Warn("leasehold: "+message, "error", err)
+}
+
+// send makes one request, and decodes the response into result unless that is nil.
+// If the caller's context ends, the error is that of the context.
+func (c *Client) send(ctx context.Context, method, path string, timeout time.Duration, result any) error {
+	requestCtx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	request, err := http.NewRequestWithContext(requestCtx, method, c.url+path, nil)
+	if err != nil {
+		return invalid(err.Error())
+	}
+	// This key lets net/http resend a request if the sidecar has closed an idle connection.
+	request.Header["Idempotency-Key"] = nil
+	response, err := c.sender.RoundTrip(request)
+	var body []byte
+	if err == nil {
+		defer response.Body.Close()
+		body, err = io.ReadAll(response.Body)
+	}
+	if err != nil {
+		// The cause is not wrapped, because its timeout must not match context.DeadlineExceeded.
+		return cmp.Or(ctx.Err(), fmt.Errorf("%w at %s (%v): run `leasehold sidecar` next to this program, "+
+			"or set LEASEHOLD_URL to its address", ErrUnavailable, c.url, err))
+	}
+	if response.StatusCode != http.StatusOK {
+		var failure struct{ Code, Message string }
+		if json.Unmarshal(body, &failure) != nil || failure.Code == "" {
+			return c.unexpectedResponse(response.StatusCode, body)
+		}
+		return &Error{response.StatusCode, failure.Code + ": " + failure.Message}
+	}
+	if result != nil && json.Unmarshal(body, result) != nil {
+		return c.unexpectedResponse(http.StatusBadGateway, body)
+	}
+	return nil
+}
+
+func (c *Client) unexpectedResponse(status int, body []byte) error {
+	return &Error{status, fmt.Sprintf("CONFIGURATION: is %s a leasehold sidecar? It responded %.200q", c.url, body)}
+}
+
+// milliseconds formats a duration for the sidecar.
+func milliseconds(d time.Duration) string { return strconv.FormatInt(d.Milliseconds(), 10) + "ms" }
+
+// sleep returns after d, or when the context ends.
+func sleep(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+}

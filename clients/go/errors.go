@@ -1,0 +1,52 @@
+package leasehold
+
+import (
+	"errors"
+	"net/http"
+	"strings"
+)
+
+// Error is an error response of the sidecar.
+type Error struct {
+	// Status is the HTTP status.
+	Status int
+	// Message has the form "CODE: text".
+	Message string
+}
+
+// Compare errors with these by [errors.Is].
+var (
+	// ErrTimeout means that others held the lock during the whole wait.
+	ErrTimeout = &Error{http.StatusLocked, "TIMEOUT: others held the lock during the whole wait"}
+	// ErrLost means that a lock, a leadership or a run ended before its release.
+	ErrLost = &Error{http.StatusGone, "LOST: the lock was lost before its release"}
+	// ErrUnavailable means that the sidecar or the API server cannot be reached.
+	ErrUnavailable = &Error{http.StatusServiceUnavailable, "UNREACHABLE: the sidecar does not answer"}
+	// ErrInvalid means that an argument is invalid.
+	ErrInvalid = &Error{http.StatusBadRequest, "INVALID_ARGUMENT: an argument is invalid"}
+	// ErrConflict means that others use the name differently, such as with other permits.
+	ErrConflict = &Error{http.StatusConflict, "CONFLICT: others use the name differently"}
+
+	// ErrReentrant means that the context belongs to a hold of the same lock.
+	ErrReentrant = errors.New("leasehold: REENTRANT: the caller already holds this lock")
+	// ErrResignRequested is the [context.Cause] for a leader that is asked to resign.
+	ErrResignRequested = errors.New("leasehold: the leader is asked to resign")
+)
+
+func (e *Error) Error() string { return "leasehold: " + e.Message }
+
+// Code returns a code of docs/errors.md, such as "FORBIDDEN".
+func (e *Error) Code() string {
+	code, _, _ := strings.Cut(e.Message, ":")
+	return code
+}
+
+// Is reports whether target is an *Error with the same Status.
+func (e *Error) Is(target error) bool {
+	other, ok := target.(*Error)
+	return ok && other.Status == e.Status
+}
+
+func invalid(message string) error {
+	return &Error{http.StatusBadRequest, "INVALID_ARGUMENT: " + message}
+}

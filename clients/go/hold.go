@@ -1,0 +1,219 @@
+package leasehold
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"sync"
+	"time"
+)
+
+const (
+	// Most locks are released within this time, and never need a goroutine or a long poll.
+	keepAliveDelay = 100 * time.Millisecond
+	minRenewDelay  = 50 * time.Millisecond
+	releaseTimeout = 3 * time.Second
+)
+
+var errPanicked = errors.New("the function panicked")
+
+// Hold is a lock, a leadership or a run of a job that this process has. It is
+// renewed in the background until it is released or lost. It is safe for
+// concurrent use.
+type Hold struct {
+	client  *Client
+	claim   claim
+	path    string
+	granted grant
+
+	// work is the caller's context, which also ends with the hold.
+	work       context.Context
+	cancelWork context.CancelCauseFunc
+	// life ends only with the hold: cancelled work needs the lock until it has stopped.
+	life       context.Context
+	cancelLife context.CancelCauseFunc
+
+	lost      chan struct{}
+	requested chan struct{}
+	releasing sync.Once
+
+	mu        sync.Mutex
+	deadline  time.Time
+	reason    *string
+	expiry    *time.Timer
+	keepAlive *time.Timer
+}
+
+func (h *Hold) start(ctx context.Context, deadline time.Time) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.work, h.cancelWork = context.WithCancelCause(ctx)
+	h.life, h.cancelLife = context.WithCancelCause(context.WithoutCancel(ctx))
+	h.lost, h.requested = make(chan struct{}), make(chan struct{})
+	h.deadline = deadline
+	h.noteRequestLocked(h.granted)
+	h.expiry = time.AfterFunc(time.Until(deadline), func() { h.Valid() })
+	h.keepAlive = time.AfterFunc(min(keepAliveDelay, time.Until(deadline)/3), h.renewUntilEnd)
+}
+
+// Context returns a context for the protected work. It derives from the context
+// of the acquisition, and is also cancelled when the hold ends. After a loss, its
+// [context.Cause] is [ErrLost].
+func (h *Hold) Context() context.Context { return h.work }
+
+// Fence returns the fencing token.
+func (h *Hold) Fence() Fence { return h.granted.Fence }
+
+// Valid reports whether this process still has the hold. It reads the clock, so it
+// is correct even right after a pause, when the context may not be cancelled yet.
+// Once false, it stays false.
+func (h *Hold) Valid() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.validLocked()
+}
+
+// Lost returns a channel that is closed when the hold is lost. A release does not
+// close it.
+func (h *Hold) Lost() <-chan struct{} { return h.lost }
+
+// ReleaseRequested returns a channel that is closed when somebody asks for the
+// lock, or the sidecar shuts down. The hold stays valid: the holder decides.
+func (h *Hold) ReleaseRequested() <-chan struct{} { return h.requested }
+
+// ReleaseReason describes the request to release. It is empty if there is none.
+func (h *Hold) ReleaseReason() string {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.reason == nil {
+		return ""
+	}
+	return *h.reason
+}
+
+// Release ends the hold. It returns [ErrLost] if the hold was lost before, and
+// otherwise nil. It can be called more than once.
+//
+// Release takes no context, because it must also work after a cancellation. If the
+// sidecar is unavailable, it gives up after 3 seconds, and the lock expires.
+func (h *Hold) Release() error { return h.release(nil) }
+
+// release records workErr as the outcome if the hold is the run of a job.
+func (h *Hold) release(workErr error) error {
+	h.mu.Lock()
+	if h.validLocked() {
+		h.endLocked(context.Canceled)
+	}
+	h.mu.Unlock()
+	var lost error
+	if errors.Is(context.Cause(h.life), ErrLost) {
+		lost = ErrLost
+	}
+	h.releasing.Do(func() {
+		path := h.path + h.claim.releaseQuery(errors.Join(workErr, lost))
+		ctx := context.WithoutCancel(h.life)
+		for deadline := time.Now().Add(releaseTimeout); ; time.Sleep(retryInterval) {
+			err := h.client.send(ctx, http.MethodDelete, path, time.Until(deadline), nil)
+			if err == nil || errors.Is(err, ErrLost) {
+				return
+			}
+			if !errors.Is(err, ErrUnavailable) || time.Until(deadline) <= retryInterval {
+				h.client.warn("could not release "+h.claim.path+", which will expire", err)
+				return
+			}
+		}
+	})
+	return lost
+}
+
+// run calls work and releases the hold, also if work panics.
+func (h *Hold) run(work func() error) (err error) {
+	err = errPanicked
+	defer func() {
+		if lost := h.release(err); lost != nil && !errors.Is(err, ErrLost) {
+			err = errors.Join(err, lost)
+		}
+	}()
+	return work()
+}
+
+func (h *Hold) validLocked() bool {
+	if isPast(h.deadline) {
+		h.endLocked(ErrLost)
+	}
+	return h.life.Err() == nil
+}
+
+func (h *Hold) endLocked(cause error) {
+	if h.life.Err() != nil {
+		return
+	}
+	h.cancelLife(cause)
+	h.cancelWork(cause)
+	h.expiry.Stop()
+	h.keepAlive.Stop()
+	if errors.Is(cause, ErrLost) {
+		close(h.lost)
+	}
+}
+
+func (h *Hold) noteRequestLocked(response grant) {
+	if response.ReleaseRequested != nil && h.reason == nil {
+		h.reason = response.ReleaseRequested
+		close(h.requested)
+	}
+}
+
+// remaining uses the earlier of the two clocks, like isPast.
+func (h *Hold) remaining() time.Duration {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return min(time.Until(h.deadline), time.Until(h.deadline.Round(0)))
+}
+
+// renewUntilEnd renews after a third of the remaining time. In between, a long
+// poll reports a loss or a request to release.
+func (h *Hold) renewUntilEnd() {
+	for h.Valid() {
+		delay := max(h.remaining()/3, minRenewDelay)
+		renewAt := time.Now().Add(delay)
+		for wait := delay; wait >= minRenewDelay && h.Valid(); wait = time.Until(renewAt) {
+			if h.poll(wait, wait+delay/4) != nil {
+				sleep(h.life, min(retryInterval, time.Until(renewAt)))
+			}
+		}
+		for h.Valid() && h.renew() != nil {
+			sleep(h.life, min(retryInterval, max(h.remaining()/3, minRenewDelay)))
+		}
+	}
+}
+
+func (h *Hold) renew() error {
+	sentAt := time.Now()
+	response, err := h.exchange(http.MethodPut, "", max(h.remaining()/2, minRenewDelay))
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	// A response that arrives after the deadline must not revive the hold.
+	if err == nil && h.validLocked() {
+		h.deadline = response.deadline(sentAt)
+		h.expiry.Reset(time.Until(h.deadline))
+	}
+	return err
+}
+
+func (h *Hold) poll(wait, timeout time.Duration) error {
+	_, err := h.exchange(http.MethodGet, "?wait="+milliseconds(wait), timeout)
+	return err
+}
+
+// exchange sends a request about this hold, and notes a loss or a request to release.
+func (h *Hold) exchange(method, query string, timeout time.Duration) (response grant, err error) {
+	err = h.client.send(h.life, method, h.path+query, timeout, &response)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if errors.Is(err, ErrLost) {
+		h.endLocked(ErrLost)
+	}
+	h.noteRequestLocked(response)
+	return response, err
+}

@@ -1,0 +1,88 @@
+package leasehold
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"net/url"
+	"strconv"
+	"time"
+)
+
+// Schedule defines the ticks of a [Job].
+type Schedule struct{ every, cron string }
+
+// Every returns ticks at an interval from 1 second to 24 days. They are counted
+// from 1970 in UTC, so time.Hour is every full hour.
+func Every(interval time.Duration) Schedule { return Schedule{every: milliseconds(interval)} }
+
+// Cron returns the ticks of a cron expression, such as "0 3 * * *".
+func Cron(expression string) Schedule { return Schedule{cron: expression} }
+
+// A JobOption configures a [Job].
+type JobOption func(*Job)
+
+// WithTimeZone sets the IANA time zone of a [Cron] schedule. The default is UTC.
+func WithTimeZone(name string) JobOption { return func(j *Job) { j.query.Set("timeZone", name) } }
+
+// WithAtLeast sets the minimum time between the starts of two runs.
+func WithAtLeast(interval time.Duration) JobOption {
+	return func(j *Job) { j.query.Set("atLeast", milliseconds(interval)) }
+}
+
+// WithRetries lets later calls of TryRun repeat a failed tick up to this many times.
+func WithRetries(retries int) JobOption {
+	return func(j *Job) { j.query.Set("retries", strconv.Itoa(retries)) }
+}
+
+// Job is work that runs once per tick, in one of all processes.
+type Job struct {
+	client *Client
+	path   string
+	query  url.Values
+}
+
+// JobRun is the hold of one run.
+type JobRun struct {
+	*Hold
+	// Tick is the scheduled time of this run.
+	Tick time.Time
+	// TryNumber is 1, or more for a retry.
+	TryNumber int
+}
+
+// Job returns the job with this name. A run is lost if it takes longer than atMost,
+// which is from 1 second to 168 hours.
+func (c *Client) Job(name string, schedule Schedule, atMost time.Duration, options ...JobOption) *Job {
+	job := &Job{c, "/jobs/" + url.PathEscape(name), url.Values{"atMost": {milliseconds(atMost)}}}
+	if schedule.every != "" {
+		job.query.Set("every", schedule.every)
+	} else {
+		job.query.Set("cron", schedule.cron)
+	}
+	for _, option := range options {
+		option(job)
+	}
+	return job
+}
+
+// TryRun calls work for the latest tick, however long ago that was, and reports
+// true. It reports false if the tick has already run, another run is in progress,
+// or the job is paused. Call it from a timer in every replica.
+//
+// It returns the error of work, joined with [ErrLost] if the run was lost. The text
+// of the error is stored in the cluster, where all who can read Leases see it.
+func (j *Job) TryRun(ctx context.Context, work func(context.Context, *JobRun) error) (ran bool, err error) {
+	hold, err := j.client.acquire(ctx, claim{path: j.path, query: maps.Clone(j.query), isJob: true})
+	if errors.Is(err, ErrTimeout) {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	run := &JobRun{hold, hold.granted.Tick, hold.granted.TryNumber}
+	return true, hold.run(func() error { return work(hold.Context(), run) })
+}
+
+// Status returns the state of the job. Its holder is the process that runs it.
+func (j *Job) Status(ctx context.Context) (Status, error) { return j.client.status(ctx, j.path) }

@@ -1,0 +1,122 @@
+package leaseholdtest
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf16"
+	"unicode/utf8"
+)
+
+// The limits of the sidecar.
+const (
+	maxDuration       = (1<<31 - 1) * time.Millisecond
+	maxNameLength     = 1024
+	maxMetadataLength = 256
+	maxReasonLength   = 256
+)
+
+// parameters are those of a POST.
+type parameters struct {
+	wait, hold, atMost, lockDelay time.Duration
+	permits, retries              int
+	shared                        bool
+	metadata                      map[string]any
+}
+
+// parser reads a query, and remembers the first error.
+type parser struct {
+	url.Values
+	err *rejection
+}
+
+func (p *parser) check(ok bool, format string, arguments ...any) {
+	if !ok && p.err == nil {
+		p.err = &rejection{http.StatusBadRequest, "INVALID_ARGUMENT", fmt.Sprintf(format, arguments...)}
+	}
+}
+
+func (p *parser) checkName(name string) {
+	p.check(name != "" && utf8.ValidString(name) && length(name) <= maxNameLength,
+		"a name is UTF-8 text of 1 to %d characters", maxNameLength)
+}
+
+func (p *parser) duration(key string, fallback, low, high time.Duration) time.Duration {
+	if !p.Has(key) {
+		return fallback
+	}
+	value, err := time.ParseDuration(p.Get(key))
+	p.check(err == nil && value >= low && value <= high, "%s is %s: give %s to %s", key, p.Get(key), low, high)
+	return value
+}
+
+func (p *parser) integer(key string, low, high int) int {
+	if !p.Has(key) {
+		return 0
+	}
+	value, err := strconv.Atoi(p.Get(key))
+	p.check(err == nil && value >= low && value <= high, "%s is %s: give %d to %d", key, p.Get(key), low, high)
+	return value
+}
+
+func (p *parser) lock() parameters {
+	lock := parameters{
+		wait:      p.duration("wait", 30*time.Second, 0, maxDuration),
+		hold:      p.duration("hold", 30*time.Second, time.Second, maxDuration),
+		atMost:    p.duration("atMost", 0, time.Millisecond, maxDuration),
+		lockDelay: p.duration("lockDelay", 0, 0, time.Hour),
+		permits:   p.integer("permits", 1, 1_000_000),
+		shared:    p.Get("mode") == "read",
+		metadata:  p.metadata(),
+	}
+	p.check(lock.lockDelay%time.Second == 0, "lockDelay is whole seconds")
+	return lock
+}
+
+func (p *parser) job() parameters {
+	every := p.duration("every", 0, time.Second, 24*24*time.Hour)
+	atLeast := p.duration("atLeast", 0, 0, maxDuration)
+	if p.Has("every") {
+		p.check(atLeast < every, "atLeast must be shorter than the time between ticks")
+		p.check(!p.Has("timeZone"), "timeZone is only for cron")
+	} else {
+		fields := len(strings.Fields(p.Get("cron")))
+		isAlias := strings.HasPrefix(p.Get("cron"), "@")
+		p.check(fields == 5 || fields == 6 || isAlias, "cron is %q: give 5 or 6 fields", p.Get("cron"))
+	}
+	return parameters{
+		hold:    30 * time.Second,
+		atMost:  p.duration("atMost", 0, time.Second, 168*time.Hour),
+		retries: p.integer("retries", 0, 100),
+	}
+}
+
+func (p *parser) metadata() (metadata map[string]any) {
+	if !p.Has("metadata") {
+		return nil
+	}
+	p.check(json.Unmarshal([]byte(p.Get("metadata")), &metadata) == nil, "metadata is a JSON object")
+	for key, value := range metadata {
+		switch value.(type) {
+		case string, float64, bool:
+		default:
+			p.check(false, "metadata %q is not a string, a number or a boolean", key)
+		}
+	}
+	var encoded bytes.Buffer
+	encoder := json.NewEncoder(&encoded)
+	encoder.SetEscapeHTML(false)
+	_ = encoder.Encode(metadata) // It was just decoded.
+	stored := strings.ReplaceAll(strings.TrimSpace(encoded.String()), " ", `\u0020`)
+	p.check(length(stored) <= maxMetadataLength,
+		"metadata has at most %d characters as JSON, of which a space counts as 6", maxMetadataLength)
+	return metadata
+}
+
+// length counts UTF-16 code units, as the sidecar does.
+func length(text string) int { return len(utf16.Encode([]rune(text))) }

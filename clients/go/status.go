@@ -1,0 +1,37 @@
+package leasehold
+
+import (
+	"context"
+	"net/http"
+	"time"
+)
+
+// Status is a snapshot of a lock, an election or a job. It is for display: it can
+// be outdated when it arrives.
+type Status struct {
+	Name string `json:"name"`
+	Held bool   `json:"held"`
+	// State is the text that `leasehold ls` shows, such as "held" or "free".
+	State string `json:"state"`
+	// Holding and Waiting are counts. Holders and Queue may list only the first 100.
+	Holding int           `json:"holding"`
+	Waiting int           `json:"waiting"`
+	Holders []StatusEntry `json:"holders"`
+	Queue   []StatusEntry `json:"queue"`
+}
+
+// StatusEntry is a holder or a waiter. Unknown fields have their zero value.
+type StatusEntry struct {
+	Process string    `json:"process"`
+	Pod     string    `json:"pod"`
+	Since   time.Time `json:"since"`
+	// Mode is "exclusive", "shared" or "permit".
+	Mode     string         `json:"mode"`
+	Fence    Fence          `json:"fence"`
+	Metadata map[string]any `json:"metadata"`
+}
+
+func (c *Client) status(ctx context.Context, path string) (status Status, err error) {
+	err = c.send(ctx, http.MethodGet, path, requestTimeout, &status)
+	return status, err
+}
