@@ -1,0 +1,88 @@
+import { join } from 'node:path';
+import { beforeAll, describe, expect, it } from 'vitest';
+import { isAlive, Program } from '../cli/program.ts';
+import { Cluster, SHORT_TTL, untilWaitedFor, type Sidecar } from './cluster.ts';
+import { FaultProxy, proxyVariables } from './proxy.ts';
+
+const CLIENT = join(import.meta.dirname, '../../clients/bash/leasehold.sh');
+
+let cluster: Cluster;
+let sidecar: Sidecar;
+let broken: FaultProxy;
+
+beforeAll(async () => {
+  broken = await FaultProxy.broken();
+  cluster = await Cluster.start();
+  sidecar = await cluster.startSidecar();
+  return async () => {
+    broken[Symbol.dispose]();
+    await cluster[Symbol.asyncDispose]();
+  };
+});
+
+/** Runs a command with the function for bash, in the strict mode of many scripts. */
+function runInBash(url: string, ...words: readonly string[]): Program {
+  const script = `IFS='\n\t'; source '${CLIENT}'; leasehold_run "$@"; exit $?`;
+  const env = { ...proxyVariables(broken), LEASEHOLD_URL: url };
+  return Program.spawn('bash', ['-euc', script, 'bash', ...words], env);
+}
+
+describe.concurrent('the function for bash', () => {
+  it('runs a command under a lock and returns its exit code', async () => {
+    const lock = cluster.node.lock('invoices/ü/bash');
+    const first = await lock.acquire();
+    expect(await runInBash(sidecar.url, '--wait', '0', lock.name, 'true').finished).toMatchObject({
+      code: 76,
+      errors: expect.stringContaining('TIMEOUT: ') as string,
+    });
+    using lossy = await FaultProxy.start(sidecar.url);
+    lossy.loseFirstResponses('POST');
+    const work = 'echo "held $LEASEHOLD_FENCE"; read -r code; exit "$code"';
+    const program = runInBash(lossy.url, lock.name, '--', 'sh', '-c', work);
+    await untilWaitedFor(lock);
+    await first.release();
+    const [, fence = ''] = await program.printed(/^held (\d+)\n/);
+    expect(BigInt(fence)).toBeGreaterThan(first.fence);
+    const next = lock.acquire();
+    program.write('7\n');
+    expect((await program.finished).code).toBe(7);
+    await (await next).release();
+  });
+
+  it('keeps the lock if a signal ends it while the command runs', async () => {
+    // The command reads until its input ends, which is when the script has ended.
+    await runInBash(sidecar.url, 'orphan', 'sh', '-c', 'kill -USR1 $PPID; read _').finished;
+    expect((await cluster.node.lock('orphan').status()).held).toBe(true);
+  });
+
+  it('says why it does not run a command', async () => {
+    const codes = [
+      runInBash(broken.url, '--wait', '0s', 'invoices', 'true'),
+      runInBash(sidecar.url, '--mode', 'none', 'invoices', 'true'),
+      runInBash(sidecar.url, 'invoices'),
+    ].map(async ({ finished }) => (await finished).code);
+    expect(await Promise.all(codes)).toEqual([69, 70, 64]);
+  });
+});
+
+it.concurrent.for(['SIGSTOP', 'SIGKILL'] as const)(
+  'after %s of the sidecar, bash ends its command before a rival gets the lock',
+  async (signal) => {
+    const own = await cluster.startSidecar(SHORT_TTL);
+    const holders = ['trap "" TERM', 'trap "exit 3" TERM'].map(async (trap, index) => {
+      const lock = cluster.node.lock(`${signal}/bash-${String(index)}`);
+      const work = `${trap}; echo $$; while sleep 0.1; do :; done`;
+      const program = runInBash(own.url, lock.name, 'sh', '-c', work);
+      const pid = Number((await program.printed(/^(\d+)\n/))[1]);
+      return async () => {
+        const held = await lock.acquire();
+        expect(isAlive(pid), trap).toBe(false);
+        expect((await program.finished).code, trap).toBe(79);
+        await held.release();
+      };
+    });
+    const takeovers = await Promise.all(holders);
+    own.program.child.kill(signal);
+    await Promise.all(takeovers.map((takeOver) => takeOver()));
+  },
+);

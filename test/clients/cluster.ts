@@ -1,0 +1,56 @@
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { Leasehold, Lock } from '../../src/index.ts';
+import { ApiServer, connectToServer } from '../../src/testing/index.ts';
+import { eventually, Program } from '../cli/program.ts';
+
+/** For tests that wait until a session expires. */
+export const SHORT_TTL = '10s';
+/** For all other tests: a busy machine does not let it expire. */
+const LONG_TTL = '60s';
+
+export interface Sidecar {
+  readonly program: Program;
+  readonly url: string;
+}
+
+/** An embedded API server with lock servers, its sidecars, and a Node client that competes with them. */
+export class Cluster implements AsyncDisposable {
+  readonly node: Leasehold;
+  readonly #server: ApiServer;
+  readonly #directory: string;
+  readonly #sidecars: Program[] = [];
+
+  private constructor(server: ApiServer, node: Leasehold, directory: string) {
+    this.#server = server;
+    this.node = node;
+    this.#directory = directory;
+  }
+
+  static async start(options: Parameters<typeof ApiServer.start>[0] = {}): Promise<Cluster> {
+    const server = await ApiServer.start({ lockServers: true, ...options });
+    const directory = await mkdtemp(join(tmpdir(), 'leasehold-clients-'));
+    await writeFile(join(directory, 'kubeconfig'), server.kubeconfig(), { mode: 0o600 });
+    return new Cluster(server, await connectToServer(server, { ttl: LONG_TTL }), directory);
+  }
+
+  async startSidecar(ttl = LONG_TTL): Promise<Sidecar> {
+    const env = { KUBECONFIG: join(this.#directory, 'kubeconfig') };
+    const program = Program.start(['sidecar', '--port', '0', '--ttl', ttl], env);
+    this.#sidecars.push(program);
+    const [url] = await program.said(/http:\/\/127\.0\.0\.1:\d+(?=\D)/);
+    return { program, url };
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all(this.#sidecars.map((sidecar) => sidecar.end('SIGKILL')));
+    await this.node.close();
+    await this.#server.stop();
+    await rm(this.#directory, { recursive: true });
+  }
+}
+
+export async function untilWaitedFor(lock: Lock): Promise<void> {
+  await eventually(`a waiter for ${lock.name}`, async () => (await lock.status()).waiting > 0);
+}

@@ -1,0 +1,188 @@
+/** Failures of the network, of the sidecar and of the program. A fake has none of these. */
+import { beforeAll, describe, expect, it } from 'vitest';
+import { eventually } from '../cli/program.ts';
+import { startReal } from './backend.ts';
+import { Cluster, SHORT_TTL, untilWaitedFor, type Sidecar } from './cluster.ts';
+import { APIS, fenceOf, unique } from './driver.ts';
+
+/** A wait that a busy machine does not exhaust. */
+const wait = 200_000;
+const h = 'h';
+
+let cluster: Cluster;
+let sidecar: Sidecar;
+
+beforeAll(async () => {
+  cluster = await Cluster.start();
+  sidecar = await cluster.startSidecar();
+  return () => cluster[Symbol.asyncDispose]();
+});
+
+describe.concurrent.each(APIS.map((api) => [api.title, api] as const))('%s client', (_, api) => {
+  const start = (url = sidecar.url) => startReal(api, cluster, url);
+
+  it('renews a lock beyond its first hold, although a renewal is lost', async () => {
+    await using backend = await start();
+    const { driver, proxy } = backend;
+    const [name, hold] = [unique('renewed'), 12_000];
+    proxy.loseFirstResponses('PUT');
+    await driver.ok('acquire', { h, name, wait, hold });
+    // The timeout is the observation: the rival does not get the lock when the first hold ends.
+    const rival = cluster.node.lock(name).acquire({ timeout: hold + 2_000 });
+    await expect(rival).rejects.toMatchObject({ code: 'TIMEOUT' });
+    expect(await driver.ok('valid', { h })).toMatchObject({ valid: 'true' });
+    await driver.ok('release', { h });
+  });
+
+  it('keeps its place in the queue and releases, although responses are lost', async () => {
+    await using backend = await start();
+    const { driver, proxy } = backend;
+    const lock = cluster.node.lock(unique('lossy/ü'));
+    const first = await lock.acquire();
+    proxy.loseFirstResponses('POST', 'DELETE');
+    const acquiring = driver.ok('acquire', { h, name: lock.name, wait, hold: 3_600_000 });
+    await untilWaitedFor(lock);
+    const next = lock.acquire();
+    await first.release();
+    const fence = fenceOf(await acquiring);
+    expect(proxy.claimsOf(lock.name)).toHaveLength(1);
+    await driver.ok('release', { h });
+    expect((await next).fence).toBeGreaterThan(fence);
+  });
+
+  it('gets a free lock by try, and runs a tick, although the response is lost', async () => {
+    await using backend = await start();
+    const { driver, proxy } = backend;
+    proxy.loseFirstResponses('POST');
+    expect(await driver.ok('try', { h, name: unique('try') })).toMatchObject({ acquired: 'true' });
+
+    proxy.loseFirstResponses('POST');
+    const job = { h: 'job', name: unique('job'), every: 3_600_000, atMost: wait };
+    const result = driver.ok('job', job);
+    await Promise.race([driver.ok('started', { h: job.h }), result]);
+    void driver.call('finish', { h: job.h });
+    expect(await result).toMatchObject({ ran: 'true' });
+  });
+
+  it('does not trust a grant whose response arrives after the hold has ended', async () => {
+    await using backend = await start();
+    const { driver, proxy } = backend;
+    const lock = cluster.node.lock(unique('late'));
+    const rivalHolds = Promise.withResolvers<undefined>();
+    proxy.faultFor = ({ method }) => (method === 'POST' ? rivalHolds.promise : undefined);
+    const acquiring = driver.call('acquire', { h, name: lock.name, wait, hold: 1_000 });
+    await eventually('the grant', () => proxy.requests.some(({ status }) => status === 200));
+    const rival = await lock.acquire();
+    const sent = proxy.requests.length;
+    rivalHolds.resolve(undefined);
+    // The client may fail, return an invalid hold, or queue again.
+    const hasQueuedAgain = (): boolean =>
+      proxy.requests.slice(sent).some(({ method }) => method === 'POST');
+    let outcome: string | undefined;
+    void acquiring.then((response) => ({ outcome } = response), String);
+    await eventually('a reaction to the late response', () => outcome ?? hasQueuedAgain());
+    if (outcome === 'ok') expect(await driver.ok('valid', { h })).toMatchObject({ valid: 'false' });
+    else expect(['lost', undefined]).toContain(outcome);
+    await rival.release();
+  });
+
+  it('releases a grant that it never saw because the caller cancelled', async (context) => {
+    await using backend = await start();
+    const { driver, proxy } = backend;
+    const lock = cluster.node.lock(unique('unseen'));
+    const never = new Promise(() => undefined);
+    proxy.faultFor = ({ method }) => (method === 'POST' ? never : undefined);
+    const acquiring = driver.call('acquire', { h, name: lock.name, wait, hold: 3_600_000 });
+    await eventually('the grant', () => proxy.requests.some(({ status }) => status === 200));
+    const { outcome } = await driver.call('cancel', { h });
+    context.skip(
+      outcome === 'unsupported' && api.title === 'python',
+      'threads cannot be cancelled',
+    );
+    expect(await acquiring).toMatchObject({ outcome: 'cancelled' });
+    await lock.acquire({ timeout: wait });
+  });
+
+  it('is invalid before the sidecar has confirmed the release', async () => {
+    await using backend = await start();
+    const { driver, proxy } = backend;
+    const lock = cluster.node.lock(unique('releasing'));
+    await driver.ok('acquire', { h, name: lock.name, wait });
+    const checked = Promise.withResolvers<undefined>();
+    proxy.faultFor = ({ method }) => (method === 'DELETE' ? checked.promise : undefined);
+    const releasing = driver.ok('release', { h });
+    await lock.acquire();
+    expect(await driver.ok('valid', { h })).toMatchObject({ valid: 'false' });
+    checked.resolve(undefined);
+    await releasing;
+  });
+
+  it('is invalid after a pause in which a rival got the lock', async () => {
+    await using backend = await start();
+    const { driver } = backend;
+    const lock = cluster.node.lock(unique('paused'));
+    await driver.ok('acquire', { h, name: lock.name, wait, hold: 5_000 });
+    driver.program.child.kill('SIGSTOP');
+    await lock.acquire();
+    // Only the clock can tell the client: the sidecar is out of reach.
+    await backend.setUnavailable(true);
+    const validity = driver.ok('valid', { h });
+    driver.program.child.kill('SIGCONT');
+    expect(await validity).toMatchObject({ valid: 'false' });
+    await driver.ok('lost', { h });
+    expect(await driver.call('release', { h })).toMatchObject({ outcome: 'lost' });
+  });
+
+  it('loses its locks when the sidecar restarts, and resumes its waits', async () => {
+    const own = await cluster.startSidecar();
+    await using backend = await start(own.url);
+    const { driver, proxy } = backend;
+    await driver.ok('acquire', { h, name: unique('restart'), wait, hold: 12_000 });
+    // A reader shares the lock with whatever the first sidecar has left in the queue.
+    const lock = cluster.node.readWriteLock(unique('awaited'));
+    const writer = await lock.write.acquire();
+    const acquiring = driver.ok('acquire', { h: 'next', name: lock.name, wait, mode: 'read' });
+    await untilWaitedFor(lock.write);
+    await own.program.end('SIGKILL');
+    proxy.target = (await cluster.startSidecar()).url;
+
+    await driver.ok('lost', { h });
+    expect(await driver.call('release', { h })).toMatchObject({ outcome: 'lost' });
+    await writer.release();
+    expect(fenceOf(await acquiring)).toBeGreaterThan(writer.fence);
+  });
+});
+
+it.concurrent.for(['SIGSTOP', 'SIGKILL'] as const)(
+  'after %s of the sidecar, all clients signal the loss of locks and leadership before a rival gets them',
+  async (signal) => {
+    const own = await cluster.startSidecar(SHORT_TTL);
+    await using stack = new AsyncDisposableStack();
+    const holders = APIS.map(async (api) => {
+      const { driver } = stack.use(await startReal(api, cluster, own.url));
+      const [lock, election] = [unique('lock'), unique('election')];
+      await driver.ok('acquire', { h: lock, name: lock, wait });
+      void driver.call('lead', { h: election, name: election });
+      await driver.ok('started', { h: election });
+      const lost = new Set<string>();
+      for (const name of [lock, election]) {
+        void driver.ok('lost', { h: name }).then(() => lost.add(name), String);
+      }
+      return async () => {
+        const stop = new AbortController();
+        const lead = (): void => {
+          expect(lost, api.title).toContain(election);
+          stop.abort();
+        };
+        await Promise.all([
+          cluster.node.lock(lock).run(() => expect(lost, api.title).toContain(lock)),
+          cluster.node.election(election).run(lead, { signal: stop.signal }),
+        ]);
+        expect(await driver.call('release', { h: lock })).toMatchObject({ outcome: 'lost' });
+      };
+    });
+    const takeovers = await Promise.all(holders);
+    own.program.child.kill(signal);
+    await Promise.all(takeovers.map((takeOver) => takeOver()));
+  },
+);

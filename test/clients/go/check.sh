@@ -1,0 +1,13 @@
+#!/usr/bin/env bash
+# Checks the format of the Go module and its driver, and vets and tests the module.
+set -euo pipefail
+here=$(cd "$(dirname "$0")" && pwd)
+cd "$here/../../../clients/go"
+
+unformatted=$(gofmt -l . "$here")
+if [[ -n $unformatted ]]; then
+  printf 'Run gofmt -w on these files:\n%s\n' "$unformatted" >&2
+  exit 1
+fi
+go vet ./...
+go test -race ./...

@@ -1,0 +1,100 @@
+import { once } from 'node:events';
+import { createServer, request, type IncomingMessage, type ServerResponse } from 'node:http';
+import type { AddressInfo } from 'node:net';
+
+/**
+ * - `refuse`: close the connection without forwarding the request.
+ * - `lose-response`: forward the request, and close the connection when the sidecar responds.
+ * - a promise: forward the request, and delay the response until the promise resolves.
+ */
+export type Fault = 'refuse' | 'lose-response' | Promise<unknown>;
+
+export interface ProxiedRequest {
+  readonly method: string;
+  readonly url: URL;
+  /** The status of the sidecar's response, once there is one. */
+  status?: number | undefined;
+}
+
+/** An HTTP proxy on loopback between a client and a sidecar. It records requests and injects faults. */
+export class FaultProxy implements Disposable {
+  readonly requests: ProxiedRequest[] = [];
+  /** The URL of the sidecar. */
+  target: string;
+  faultFor: (request: ProxiedRequest) => Fault | undefined = () => undefined;
+  readonly #server = createServer((incoming, outgoing) => this.#forward(incoming, outgoing));
+
+  private constructor(target: string) {
+    this.target = target;
+  }
+
+  static async start(target: string): Promise<FaultProxy> {
+    const proxy = new FaultProxy(target);
+    await once(proxy.#server.listen(0, '127.0.0.1'), 'listening');
+    return proxy;
+  }
+
+  /** A proxy that closes every connection. */
+  static async broken(): Promise<FaultProxy> {
+    const proxy = await FaultProxy.start('http://127.0.0.1');
+    proxy.faultFor = () => 'refuse';
+    return proxy;
+  }
+
+  get url(): string {
+    return `http://127.0.0.1:${String((this.#server.address() as AddressInfo).port)}`;
+  }
+
+  /** Loses the response to the first request with each of these methods. */
+  loseFirstResponses(...methods: readonly string[]): void {
+    const remaining = new Set(methods);
+    this.faultFor = ({ method }) => (remaining.delete(method) ? 'lose-response' : undefined);
+  }
+
+  /** The sidecar's URLs of all ids that have requested this lock, election or job, the oldest first. */
+  claimsOf(name: string): string[] {
+    const claims = this.requests
+      .filter(({ method, url }) => method === 'POST' && url.searchParams.has('id'))
+      .filter(({ url }) => url.pathname.split('/').map(decodeURIComponent).includes(name))
+      .map(({ url }) => `${url.origin}${url.pathname}/${url.searchParams.get('id') ?? ''}`);
+    return [...new Set(claims)];
+  }
+
+  [Symbol.dispose](): void {
+    this.#server.close().closeAllConnections();
+  }
+
+  #forward(incoming: IncomingMessage, outgoing: ServerResponse): void {
+    const { method = '', headers } = incoming;
+    // Only the path is taken from the request, so nothing is ever forwarded to another host.
+    const { pathname, search } = new URL(incoming.url ?? '', this.target);
+    const record: ProxiedRequest = { method, url: new URL(this.target + pathname + search) };
+    this.requests.push(record);
+    const fault = this.faultFor(record);
+    if (fault === 'refuse') {
+      outgoing.destroy();
+      return;
+    }
+    const upstream = request(record.url, { method, headers, agent: false }, (response) => {
+      record.status = response.statusCode;
+      response.on('error', () => outgoing.destroy());
+      if (fault === 'lose-response') {
+        outgoing.destroy();
+        return;
+      }
+      void Promise.resolve(fault).then(() => {
+        response.pipe(outgoing.writeHead(response.statusCode ?? 500, response.headers));
+      });
+    });
+    upstream.on('error', () => outgoing.destroy());
+    outgoing.on('close', () => upstream.destroy());
+    incoming.pipe(upstream);
+  }
+}
+
+/** Proxy settings that break any client that obeys them. */
+export function proxyVariables({ url }: FaultProxy): Record<string, string> {
+  const { hostname, port } = new URL(url);
+  const java = `-Dhttp.proxyHost=${hostname} -Dhttp.proxyPort=${port} -Dhttp.nonProxyHosts=`;
+  return { HTTP_PROXY: url, http_proxy: url, NO_PROXY: '', no_proxy: '', JAVA_TOOL_OPTIONS: java };
+}

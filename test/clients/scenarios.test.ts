@@ -1,0 +1,361 @@
+/** Every scenario runs against each real client and against its fake, so a fake cannot be kinder than the sidecar. */
+import { beforeAll, describe, expect, it } from 'vitest';
+import { eventually } from '../cli/program.ts';
+import { LARGE_VERSION } from '../large-version.ts';
+import { startFake, startReal, type Backend } from './backend.ts';
+import { Cluster, type Sidecar } from './cluster.ts';
+import { APIS, fenceOf, unique, type Arguments, type Driver, type Response } from './driver.ts';
+
+/** A wait that a busy machine does not exhaust. */
+const wait = 200_000;
+/** A job with this interval has one tick during a test. */
+const RARELY = { every: 24 * 24 * 3_600_000, atMost: 200_000 };
+
+let cluster: Cluster;
+let sidecar: Sidecar;
+let largeCluster: Cluster;
+let largeSidecar: Sidecar;
+
+beforeAll(async () => {
+  cluster = await Cluster.start();
+  largeCluster = await Cluster.start({ initialResourceVersion: LARGE_VERSION });
+  [sidecar, largeSidecar] = await Promise.all([
+    cluster.startSidecar(),
+    largeCluster.startSidecar(),
+  ]);
+  return () => Promise.all([cluster, largeCluster].map((one) => one[Symbol.asyncDispose]()));
+});
+
+const VARIANTS = APIS.flatMap((api) =>
+  (['client', 'fake'] as const).map((kind) => [`${api.title} ${kind}`, api, kind] as const),
+);
+
+describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
+  const start = (): Promise<Backend> =>
+    kind === 'fake' ? startFake(api) : startReal(api, cluster, sidecar.url);
+  let backend: Backend;
+  let driver: Driver;
+
+  beforeAll(async () => {
+    backend = await start();
+    ({ driver } = backend);
+    return () => backend[Symbol.asyncDispose]();
+  });
+
+  /** Acquires a lock with a new handle. */
+  async function acquire(lock: Arguments): Promise<{ h: string; fence: bigint }> {
+    const h = unique('h');
+    return { h, fence: fenceOf(await driver.ok('acquire', { h, wait, ...lock })) };
+  }
+
+  /** Starts `with`, `lead` or `job`, and resolves when its body runs. */
+  async function enter(command: string, args: Arguments) {
+    const h = unique('h');
+    const result = driver.call(command, { h, ...args });
+    const early = result.then((response): Response => ({
+      ...response,
+      outcome: 'ended before its body',
+    }));
+    const started = await Promise.race([driver.call('started', { h }), early]);
+    expect(started).toMatchObject({ outcome: 'ok' });
+    const finish = async (how: Arguments = {}) => {
+      await driver.ok('finish', { h, ...how });
+      return result;
+    };
+    return { h, fence: fenceOf(started), tick: Number(started.tick), finish };
+  }
+
+  async function isFree(lock: Arguments): Promise<boolean> {
+    const h = unique('h');
+    const { acquired } = await driver.ok('try', { h, ...lock });
+    if (acquired === 'true') await driver.ok('release', { h });
+    return acquired === 'true';
+  }
+
+  const isValid = async (h: string): Promise<boolean> =>
+    (await driver.ok('valid', { h })).valid === 'true';
+
+  it('a lock has one holder, and its waiters get it in order with growing tokens', async () => {
+    const name = unique('a/ü ?#%+&');
+    const first = await acquire({ name });
+    const waiters = [];
+    for (const count of [1, 2, 3]) {
+      waiters.push(acquire({ name }));
+      await backend.untilWaiting(name, count);
+    }
+    expect(await isFree({ name })).toBe(false);
+    let holder = first;
+    for (const waiter of waiters) {
+      expect(await isValid(holder.h)).toBe(true);
+      await driver.ok('release', { h: holder.h });
+      expect(await isValid(holder.h)).toBe(false);
+      const next = await waiter;
+      expect(next.fence).toBeGreaterThan(holder.fence);
+      holder = next;
+    }
+  });
+
+  it('a wait ends with a timeout error and leaves the queue', async () => {
+    const name = unique('timeout');
+    const { h } = await acquire({ name });
+    for (const short of [0, 100]) {
+      const response = await driver.call('acquire', { h: unique('h'), name, wait: short });
+      expect(response).toMatchObject({ outcome: 'timeout' });
+    }
+    await driver.ok('release', { h });
+    await acquire({ name });
+  });
+
+  it('a second release succeeds and does not affect the next holder', async () => {
+    const name = unique('twice');
+    const first = await acquire({ name });
+    await driver.ok('release', { h: first.h });
+    await acquire({ name });
+    await driver.ok('release', { h: first.h });
+    expect(await isFree({ name })).toBe(false);
+  });
+
+  it('a scope releases its lock when the body returns or throws', async () => {
+    const name = unique('scope');
+    for (const [how, outcome] of [
+      [{}, 'ok'],
+      [{ fail: true }, 'work'],
+    ] as const) {
+      const scope = await enter('with', { name, wait });
+      expect(await isFree({ name })).toBe(false);
+      expect(await scope.finish(how)).toMatchObject({ outcome });
+      expect(await isValid(scope.h)).toBe(false);
+      expect(await isFree({ name })).toBe(true);
+    }
+  });
+
+  it('taking a lock that the caller holds fails immediately', async () => {
+    const name = unique('nested');
+    const { h, finish } = await enter('with', { name, wait, mode: 'read' });
+    for (const mode of ['read', 'write']) {
+      const response = await driver.call('nested', { h, name, wait, mode });
+      expect(response).toMatchObject({ outcome: 'reentrant' });
+    }
+    await driver.ok('nested', { h, name: unique('other'), wait });
+    expect(await finish()).toMatchObject({ outcome: 'ok' });
+  });
+
+  it('readers share a lock, and a waiting writer blocks later readers', async () => {
+    const name = unique('read-write');
+    const readers = [await acquire({ name, mode: 'read' }), await acquire({ name, mode: 'read' })];
+    const writing = acquire({ name, mode: 'write' });
+    await backend.untilWaiting(name, 1);
+    await eventually('a queued writer', async () => !(await isFree({ name, mode: 'read' })));
+    for (const { h } of readers) await driver.ok('release', { h });
+    await writing;
+    expect(await isFree({ name, mode: 'read' })).toBe(false);
+  });
+
+  it('a semaphore admits as many holders as it has permits', async () => {
+    const semaphore = { name: unique('semaphore'), permits: 2 };
+    const [first] = [await acquire(semaphore), await acquire(semaphore)];
+    expect(await isFree(semaphore)).toBe(false);
+    const other = await driver.call('try', { h: unique('h'), ...semaphore, permits: 3 });
+    expect(other).toMatchObject({ outcome: 'conflict' });
+    await driver.ok('release', { h: first.h });
+    await acquire(semaphore);
+  });
+
+  it('a lock on a lock server is separate from the Lease lock of the same name', async () => {
+    const lock = { name: unique('served'), server: 'orders' };
+    const { h } = await acquire(lock);
+    expect(await isFree(lock)).toBe(false);
+    expect(await isFree({ name: lock.name })).toBe(true);
+    expect(await driver.ok('status', lock)).toMatchObject({ held: 'true', holders: '1' });
+    await driver.ok('release', { h });
+    await acquire(lock);
+  });
+
+  it('the status shows the holder and its metadata', async () => {
+    const [name, ticket] = [unique('status'), 'a&b + "ü" \\'];
+    const free = { held: 'false', holders: '0', waiting: '0' };
+    expect(await driver.ok('status', { name })).toMatchObject(free);
+    await acquire({ name, ticket, lockDelay: 5_000 });
+    const held = { held: 'true', holders: '1', waiting: '0', ticket };
+    expect(await driver.ok('status', { name })).toMatchObject(held);
+  });
+
+  it.for<[string, Arguments]>([
+    ['an empty name', { name: '' }],
+    ['a name of more than 1,024 characters', { name: 'n'.repeat(1_025) }],
+    ['a hold of less than 1 s', { hold: 999 }],
+    ['zero permits', { permits: 0 }],
+    ['a lockDelay of more than 1 h', { lockDelay: 3_601_000 }],
+    ['metadata of more than 256 characters', { ticket: 't'.repeat(257) }],
+  ])('a lock with %s is rejected', async ([, args]) => {
+    const response = await driver.call('acquire', { h: unique('h'), name: unique('bad'), ...args });
+    expect(response).toMatchObject({ outcome: 'invalid' });
+  });
+
+  it('a cancelled wait leaves the queue and never holds the lock', async (context) => {
+    const [name, h] = [unique('cancel'), unique('h')];
+    const holder = await acquire({ name });
+    const waiting = driver.call('acquire', { h, name, wait, hold: 3_600_000 });
+    await backend.untilWaiting(name, 1);
+    const { outcome } = await driver.call('cancel', { h });
+    context.skip(
+      outcome === 'unsupported' && api.title === 'python',
+      'threads cannot be cancelled',
+    );
+    expect(await waiting).toMatchObject({ outcome: 'cancelled' });
+    await driver.ok('release', { h: holder.h });
+    await acquire({ name });
+  });
+
+  it('the holder is notified of a request to release, and keeps the lock', async () => {
+    const [name, reason] = [unique('request'), 'a deployment waits'];
+    const { h } = await acquire({ name });
+    await backend.requestRelease(name, reason);
+    expect((await driver.ok('requested', { h })).reason).toContain(reason);
+    expect(await isValid(h)).toBe(true);
+    expect(await isFree({ name })).toBe(false);
+  });
+
+  it('a lost lock is signalled, stays invalid, and fails its release', async () => {
+    const name = unique('lose');
+    const first = await acquire({ name });
+    const waiter = acquire({ name });
+    await backend.untilWaiting(name, 1);
+    await backend.lose(name);
+    await driver.ok('lost', { h: first.h });
+    expect(await isValid(first.h)).toBe(false);
+    expect((await waiter).fence).toBeGreaterThan(first.fence);
+    expect(await driver.call('release', { h: first.h })).toMatchObject({ outcome: 'lost' });
+    expect(await isFree({ name })).toBe(false);
+  });
+
+  it('a scope fails if its lock was lost', async () => {
+    const name = unique('lose-scope');
+    const { h, finish } = await enter('with', { name, wait });
+    await backend.lose(name);
+    await driver.ok('lost', { h });
+    expect(await finish()).toMatchObject({ outcome: 'lost' });
+  });
+
+  it('a hold is invalid before the next holder starts after atMost', async () => {
+    const name = unique('at-most');
+    const first = await acquire({ name, atMost: 5_000 });
+    await acquire({ name });
+    expect(await isValid(first.h)).toBe(false);
+    await driver.ok('lost', { h: first.h });
+    expect(await driver.call('release', { h: first.h })).toMatchObject({ outcome: 'lost' });
+  });
+
+  it('an election has one leader, and the next one leads when the callback returns', async () => {
+    const name = unique('election');
+    const first = await enter('lead', { name });
+    let hasSecondLed = false;
+    const following = enter('lead', { name }).finally(() => (hasSecondLed = true));
+    // A fake does not list candidates. A whole lock cycle gives the second one time to lead wrongly.
+    await isFree({ name: unique('meanwhile') });
+    expect(await isValid(first.h)).toBe(true);
+    expect(hasSecondLed).toBe(false);
+    expect(await first.finish()).toMatchObject({ outcome: 'ok' });
+    const second = await following;
+    expect(await isValid(first.h)).toBe(false);
+    expect(second.fence).toBeGreaterThan(first.fence);
+    expect(await second.finish({ fail: true })).toMatchObject({ outcome: 'work' });
+  });
+
+  it('a leader is notified when it loses the leadership', async () => {
+    const name = unique('deposed');
+    const { h, finish } = await enter('lead', { name });
+    await backend.lose(name);
+    await driver.ok('lost', { h });
+    expect(await isValid(h)).toBe(false);
+    expect(await finish()).toMatchObject({ outcome: 'lost' });
+  });
+
+  it.for([false, true])('a tick runs once (the run fails: %s)', async (fail) => {
+    const job = { name: unique('job'), ...RARELY };
+    const run = await enter('job', job);
+    expect(run.tick).toBeLessThanOrEqual(Date.now());
+    const skipped = { outcome: 'ok', ran: 'false' };
+    expect(await driver.call('job', { h: unique('h'), ...job })).toMatchObject(skipped);
+    const result = fail ? { outcome: 'work' } : { outcome: 'ok', ran: 'true' };
+    expect(await run.finish({ fail })).toMatchObject(result);
+    expect(await driver.call('job', { h: unique('h'), ...job })).toMatchObject(skipped);
+  });
+
+  it('the next tick of a job runs with a later time and a higher token', async () => {
+    const job = { name: unique('ticks'), every: 1_000, atMost: 200_000 };
+    const first = await enter('job', job);
+    await first.finish();
+    await backend.nextTick(job.name);
+    const h = unique('h');
+    const second = await eventually('the next tick', () => {
+      const skipped = driver.ok('job', { h, ...job }).then(() => undefined);
+      return Promise.race([driver.ok('started', { h }), skipped]);
+    });
+    expect(Number(second.tick)).toBeGreaterThan(first.tick);
+    expect(fenceOf(second)).toBeGreaterThan(first.fence);
+  });
+
+  it('a run that is lost fails its job', async () => {
+    const name = unique('lost-run');
+    const { h, finish } = await enter('job', { name, ...RARELY });
+    await backend.lose(name);
+    await driver.ok('lost', { h });
+    expect(await finish()).toMatchObject({ outcome: 'lost' });
+  });
+
+  it.for<[string, Arguments]>([
+    ['an interval of less than 1 s', { every: 999, atMost: 60_000 }],
+    ['an atMost of less than 1 s', { every: 60_000, atMost: 999 }],
+    ['a cron expression with too few fields', { cron: '0 3 *', atMost: 60_000 }],
+  ])('a job with %s is rejected', async ([, args]) => {
+    const h = unique('h');
+    const result = driver.call('job', { h, name: unique('bad'), ...args });
+    const response = await Promise.race([result, driver.call('started', { h })]);
+    expect(response).toMatchObject({ outcome: 'invalid' });
+  });
+
+  it('without a sidecar, calls fail with advice instead of reporting a busy lock', async () => {
+    await using own = await start();
+    const name = unique('unavailable');
+    await own.driver.ok('acquire', { h: 'held', name: unique('held'), wait });
+    await own.setUnavailable(true);
+    const calls = [
+      own.driver.call('acquire', { h: 'a', name, wait: 300 }),
+      own.driver.call('try', { h: 'b', name }),
+      own.driver.call('job', { h: 'c', name: unique('job'), ...RARELY }),
+      own.driver.call('status', { name }),
+    ];
+    for (const response of await Promise.all(calls)) {
+      expect(response).toMatchObject({ outcome: 'unavailable' });
+      expect(response.message).toContain('leasehold sidecar');
+    }
+    await own.driver.ok('release', { h: 'held' });
+    await own.setUnavailable(false);
+    await own.driver.ok('acquire', { h: 'd', name, wait });
+  });
+
+  it('tokens beyond 64 bits are exact, and the 64-bit accessor fails for them', async () => {
+    const name = unique('large');
+    const below = await largeCluster.node.lock(name).run(({ fence }) => fence);
+    expect(below).toBeGreaterThan(2n ** 64n);
+    await using own = await (kind === 'fake'
+      ? startFake(api, below + 1n)
+      : startReal(api, largeCluster, largeSidecar.url));
+    const fence = fenceOf(await own.driver.ok('acquire', { h: 'h', name, wait }));
+    const { holders } = await largeCluster.node.lock(name).status();
+    expect(fence).toBe(kind === 'fake' ? below + 1n : holders[0]?.fence);
+    expect((await own.driver.call('fence64', { h: 'h' })).outcome).not.toBe('ok');
+    expect(await own.driver.ok('status', { name })).toMatchObject({ held: 'true' });
+    await own.driver.ok('release', { h: 'h' });
+    expect(await own.driver.ok('status', { name })).toMatchObject({ held: 'false' });
+  });
+
+  it.skipIf(api.language === 'python')(
+    'the 64-bit accessor returns a token that fits',
+    async () => {
+      const { h, fence } = await acquire({ name: unique('small') });
+      expect(fenceOf(await driver.ok('fence64', { h }))).toBe(fence);
+    },
+  );
+});

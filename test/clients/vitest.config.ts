@@ -1,0 +1,19 @@
+import { join } from 'node:path';
+import { defineConfig } from 'vitest/config';
+
+/** The tests that need other languages than Node. `npm run test:clients` runs them. */
+export default defineConfig({
+  root: join(import.meta.dirname, '../..'),
+  test: {
+    include: ['test/clients/*.test.ts'],
+    globalSetup: ['test/clients/setup.ts'],
+    setupFiles: ['test/cli/ending.ts'],
+    experimental: { viteModuleRunner: false, nodeLoader: false },
+    // The tests mostly wait for locks to expire, so many run at once.
+    maxWorkers: 4,
+    maxConcurrency: 24,
+    // These limits only end tests that hang.
+    testTimeout: 300_000,
+    hookTimeout: 300_000,
+  },
+});
