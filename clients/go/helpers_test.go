@@ -1,0 +1,25 @@
+package leasehold_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+
+	"leasehold.dev/leasehold"
+)
+
+func nothing(context.Context, *leasehold.Hold) error { return nil }
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func wantError(t *testing.T, err, want error) {
+	t.Helper()
+	if !errors.Is(err, want) {
+		t.Fatalf("got the error %v, want %v", err, want)
+	}
+}
