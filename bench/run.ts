@@ -30,7 +30,7 @@ const benches: Record<string, readonly [about: string, load: Load]> = {
     () => import('./pods.ts'),
   ],
   sidecar: [
-    '`leasehold sidecar` beside the library and redis-py, and its memory (needs Python, redis-py and Redis)',
+    'the clients beside plain HTTP requests, and the memory of the sidecar (needs Python, a JDK and Maven)',
     () => import('./sidecar/measure.ts'),
   ],
   guard: ['what the guard costs a write', () => import('./guard.ts')],

@@ -32,11 +32,6 @@ export class Sidecar implements AsyncDisposable {
     return Sidecar.#spawn(site, stripped('sidecar/plain-server.ts'));
   }
 
-  /** The shortest program that relays the same requests to a lock server. */
-  static relay(site: Site): Promise<Sidecar> {
-    return Sidecar.#spawn(site, [...preloadArguments(), ...stripped('sidecar/relay-server.ts')]);
-  }
-
   static async #spawn(site: Site, words: readonly string[]): Promise<Sidecar> {
     const env = await site.podEnvironment();
     const child = spawn('node', words, { env, stdio: ['ignore', 'ignore', 'pipe'] });

@@ -1,0 +1,57 @@
+import { mkdtempDisposable } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { Driver } from '../../test/clients/driver.ts';
+import { buildDriver, selectedLanguages } from '../../test/clients/languages.ts';
+import { Servers } from '../lock-server/servers.ts';
+import type { Figure } from '../report.ts';
+import type { Site } from '../site.ts';
+import { median } from '../statistics.ts';
+import { Sidecar } from './sidecar.ts';
+
+const SERVICE = 'sidecar';
+const MAX_RATIO = 1.25;
+const ROUNDS = 30;
+/** These rounds are not counted, because the JITs of Node and Java still compile. */
+const WARM_UP_ROUNDS = 30;
+
+/** A lock server is the faster backend, so it shows the overhead of a client best. */
+const BACKENDS = [
+  { name: 'server', path: `/servers/${SERVICE}`, what: 'on a lock server', cycles: 200 },
+  { name: 'lease', path: '', what: 'in a Lease', cycles: 10 },
+] as const;
+
+/** A free lock taken and released by each client, over the same two requests by its language's standard HTTP client. */
+export async function measureClients(site: Site): Promise<Figure[]> {
+  await using directory = await mkdtempDisposable(join(tmpdir(), 'leasehold-drivers-'));
+  await using _ = await Servers.start(site, SERVICE, 1);
+  await using sidecar = await Sidecar.start(site);
+  const figures: Figure[] = [];
+  for (const language of selectedLanguages()) {
+    const program = await buildDriver(language, directory.path);
+    for (const { name, path, what, cycles } of BACKENDS) {
+      await using driver = new Driver(program, ['bench'], { DRIVER_URL: sidecar.url + path });
+      const { client, http } = await compare(driver, cycles);
+      figures.push({
+        name: `${language}/${name}`,
+        value: client / http,
+        atMost: MAX_RATIO,
+        meaning: `a free lock ${what}: the client ${client.toFixed(2)} ms, two plain requests ${http.toFixed(2)} ms`,
+      });
+    }
+  }
+  return figures;
+}
+
+/** The median milliseconds of a cycle. The two ways alternate, so that both meet the same load. */
+async function compare(driver: Driver, cycles: number): Promise<{ client: number; http: number }> {
+  const times = { client: [] as number[], http: [] as number[] };
+  const ways = ['client', 'http'] as const;
+  for (let round = -WARM_UP_ROUNDS; round < ROUNDS; round += 1) {
+    for (const via of round % 2 === 0 ? ways : ways.toReversed()) {
+      const { nanos } = await driver.ok('bench', { via, name: 'cycle', n: cycles });
+      if (round >= 0) times[via].push(Number(nanos) / 1e6 / cycles);
+    }
+  }
+  return { client: median(times.client), http: median(times.http) };
+}
