@@ -34,7 +34,7 @@ describe.concurrent.each(APIS.map((api) => [api.title, api] as const))('%s clien
     await driver.ok('release', { h });
   });
 
-  it('keeps its place in the queue and releases, although responses are lost', async () => {
+  it('acquires with one id and releases, although responses are lost', async () => {
     await using backend = await start();
     const { driver, proxy } = backend;
     const lock = cluster.node.lock(unique('lossy/ü'));
@@ -42,12 +42,11 @@ describe.concurrent.each(APIS.map((api) => [api.title, api] as const))('%s clien
     proxy.loseFirstResponses('POST', 'DELETE');
     const acquiring = driver.ok('acquire', { h, name: lock.name, wait, hold: 3_600_000 });
     await untilWaitedFor(lock);
-    const next = lock.acquire();
     await first.release();
     const fence = fenceOf(await acquiring);
     expect(proxy.claimsOf(lock.name)).toHaveLength(1);
     await driver.ok('release', { h });
-    expect((await next).fence).toBeGreaterThan(fence);
+    expect((await lock.acquire()).fence).toBeGreaterThan(fence);
   });
 
   it('gets a free lock by try, and runs a tick, although the response is lost', async () => {

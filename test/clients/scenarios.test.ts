@@ -344,7 +344,7 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
       : startReal(api, largeCluster, largeSidecar.url));
     const fence = fenceOf(await own.driver.ok('acquire', { h: 'h', name, wait }));
     const { holders } = await largeCluster.node.lock(name).status();
-    expect(fence).toBe(kind === 'fake' ? below + 1n : holders[0]?.fence);
+    expect(String(fence)).toBe(kind === 'fake' ? String(below + 1n) : holders[0]?.fence);
     expect((await own.driver.call('fence64', { h: 'h' })).outcome).not.toBe('ok');
     expect(await own.driver.ok('status', { name })).toMatchObject({ held: 'true' });
     await own.driver.ok('release', { h: 'h' });
