@@ -45,6 +45,7 @@ func WithHold(hold time.Duration) LockOption { return withParameter("hold", mill
 
 // WithLockDelay keeps the lock taken for this long after its holder has died, so
 // that the holder's pending requests can end. It is whole seconds, up to an hour.
+// Lock servers do not support it.
 func WithLockDelay(delay time.Duration) LockOption {
 	return func(c *claim) error {
 		c.lockDelay = min(max(delay, 0), time.Hour)

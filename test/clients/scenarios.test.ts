@@ -186,6 +186,7 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
     ['a hold of less than 1 s', { hold: 999 }],
     ['zero permits', { permits: 0 }],
     ['a lockDelay of more than 1 h', { lockDelay: 3_601_000 }],
+    ['a lockDelay on a lock server', { lockDelay: 5_000, server: 'orders' }],
     ['metadata of more than 256 characters', { ticket: 't'.repeat(257) }],
   ])('a lock with %s is rejected', async ([, args]) => {
     const response = await driver.call('acquire', { h: unique('h'), name: unique('bad'), ...args });

@@ -61,6 +61,7 @@ func (f *Fake) serve(request *http.Request) any {
 	if segments[0] == "servers" {
 		server, _ = url.PathUnescape(segments[1])
 		query.checkName(server)
+		query.check(query.duration("lockDelay", 0, 0, time.Hour) == 0, "a lock server has no lockDelay")
 		segments = segments[2:]
 	}
 	kind := segments[0]
