@@ -73,17 +73,6 @@ func (c *Client) acquire(ctx context.Context, claim claim) (*Hold, error) {
 	path := claim.path + "/" + id
 
 	granted, sentAt, mayHold, err := c.request(ctx, claim)
-	if err == nil && granted.ID != id {
-		err = c.unexpectedResponse(http.StatusBadGateway, []byte("200 without the id of the request"))
-	}
-	if err == nil && isPast(granted.deadline(sentAt)) {
-		// The response was delayed, or this process was paused. The sidecar may still have the hold.
-		sentAt = time.Now()
-		err = c.send(ctx, http.MethodPut, path, responseGrace, &granted)
-		if err == nil && isPast(granted.deadline(sentAt)) {
-			err = ErrLost
-		}
-	}
 	if err != nil {
 		if mayHold {
 			// If this fails, too, the hold expires because nobody renews it.
@@ -125,11 +114,21 @@ func (c *Client) request(ctx context.Context, claim claim) (granted grant, sentA
 		if !errors.As(err, &rejection) || rejection.Status >= http.StatusInternalServerError {
 			mayHold = true
 		}
-		if errors.Is(err, ErrTimeout) && wait == maxWait {
+		// Even a request that does not wait is repeated once, in case its response was lost.
+		isLast := attempt > 1 && !time.Now().Before(deadline)
+		switch {
+		case err == nil && granted.ID != claim.query.Get("id"):
+			err = c.unexpectedResponse(http.StatusBadGateway, []byte("200 without the id of the request"))
+		case err == nil && isPast(granted.deadline(sentAt)):
+			// The response was delayed, or this process was paused. A repeated request renews the hold.
+			if !isLast {
+				continue
+			}
+			err = ErrLost
+		case errors.Is(err, ErrTimeout) && wait == maxWait:
 			continue
 		}
-		// Even a request that does not wait is repeated once, in case its response was lost.
-		if !errors.Is(err, ErrUnavailable) || (attempt > 1 && !time.Now().Before(deadline)) {
+		if isLast || !errors.Is(err, ErrUnavailable) {
 			return granted, sentAt, mayHold, err
 		}
 		if attempt == 2 {

@@ -97,7 +97,10 @@ func (f *Fake) serve(request *http.Request) any {
 }
 
 func (f *Fake) acquire(ctx context.Context, r *resource, query *parser) any {
-	arrivedAt := time.Now()
+	arrivedAt, id := time.Now(), query.Get("id")
+	if c := f.claims[id]; c != nil && c.fence != "" {
+		return holdOf(c, id, arrivedAt)
+	}
 	c := &claim{resource: r, since: arrivedAt, changed: make(chan struct{}), refresh: func() {}}
 	if r.kind == jobs {
 		c.parameters = query.job()
@@ -110,7 +113,6 @@ func (f *Fake) acquire(ctx context.Context, r *resource, query *parser) any {
 	if err := f.enqueue(c); err != nil {
 		return err
 	}
-	id := query.Get("id")
 	f.claims[id] = c
 	if c.fence == "" && c.wait > 0 {
 		f.awaitChange(ctx, c, c.wait)
