@@ -16,6 +16,12 @@ export interface Backend extends AsyncDisposable {
   untilWaiting(name: string, count: number): Promise<unknown>;
 }
 
+interface RealBackend extends Backend {
+  readonly proxy: FaultProxy;
+  /** The token that the sidecar has given to the first holder of a lock. */
+  grantedFence(name: string): Promise<bigint>;
+}
+
 /** The package's fake. `firstFence` is its first fencing token. */
 export async function startFake(api: Api, firstFence?: bigint): Promise<Backend> {
   const driver = Driver.start(api, 'fake', {});
@@ -40,7 +46,7 @@ export async function startReal(
   api: Api,
   cluster: Cluster,
   sidecarUrl: string,
-): Promise<Backend & { readonly proxy: FaultProxy }> {
+): Promise<RealBackend> {
   const proxy = await FaultProxy.start(sidecarUrl);
   const broken = await FaultProxy.broken();
   // The client must prefer its explicit URL to everything in the environment.
@@ -51,6 +57,10 @@ export async function startReal(
   return {
     driver,
     proxy,
+    async grantedFence(name) {
+      const response = await fetch(proxy.claimsOf(name)[0] ?? '');
+      return BigInt(((await response.json()) as { fence: string }).fence);
+    },
     // The sidecar then responds as if the hold had expired. Waiters (423) stay.
     async lose(name) {
       const claims = proxy.claimsOf(name);

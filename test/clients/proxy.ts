@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { createServer, request, type IncomingMessage, type ServerResponse } from 'node:http';
+import { Agent, createServer, request, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
 /**
@@ -22,6 +22,7 @@ export class FaultProxy implements Disposable {
   /** The URL of the sidecar. */
   target: string;
   faultFor: (request: ProxiedRequest) => Fault | undefined = () => undefined;
+  readonly #agent = new Agent({ keepAlive: true });
   readonly #server = createServer((incoming, outgoing) => this.#forward(incoming, outgoing));
 
   private constructor(target: string) {
@@ -30,6 +31,8 @@ export class FaultProxy implements Disposable {
 
   static async start(target: string): Promise<FaultProxy> {
     const proxy = new FaultProxy(target);
+    // An idle connection that closes would be a fault that no test has asked for.
+    proxy.#server.keepAliveTimeout = 0;
     await once(proxy.#server.listen(0, '127.0.0.1'), 'listening');
     return proxy;
   }
@@ -62,6 +65,7 @@ export class FaultProxy implements Disposable {
 
   [Symbol.dispose](): void {
     this.#server.close().closeAllConnections();
+    this.#agent.destroy();
   }
 
   #forward(incoming: IncomingMessage, outgoing: ServerResponse): void {
@@ -75,7 +79,7 @@ export class FaultProxy implements Disposable {
       outgoing.destroy();
       return;
     }
-    const upstream = request(record.url, { method, headers, agent: false }, (response) => {
+    const upstream = request(record.url, { method, headers, agent: this.#agent }, (response) => {
       record.status = response.statusCode;
       response.on('error', () => outgoing.destroy());
       if (fault === 'lose-response') {
@@ -87,7 +91,9 @@ export class FaultProxy implements Disposable {
       });
     });
     upstream.on('error', () => outgoing.destroy());
-    outgoing.on('close', () => upstream.destroy());
+    outgoing.on('close', () => {
+      if (!outgoing.writableFinished) upstream.destroy();
+    });
     incoming.pipe(upstream);
   }
 }

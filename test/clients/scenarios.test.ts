@@ -6,8 +6,8 @@ import { startFake, startReal, type Backend } from './backend.ts';
 import { Cluster, type Sidecar } from './cluster.ts';
 import { APIS, fenceOf, unique, type Arguments, type Driver, type Response } from './driver.ts';
 
-/** A wait that a busy machine does not exhaust. */
-const wait = 200_000;
+/** Durations that a busy machine does not exhaust. */
+const [wait, hold] = [200_000, 200_000];
 /** A job with this interval has one tick during a test. */
 const RARELY = { every: 24 * 24 * 3_600_000, atMost: 200_000 };
 
@@ -45,7 +45,7 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
   /** Acquires a lock with a new handle. */
   async function acquire(lock: Arguments): Promise<{ h: string; fence: bigint }> {
     const h = unique('h');
-    return { h, fence: fenceOf(await driver.ok('acquire', { h, wait, ...lock })) };
+    return { h, fence: fenceOf(await driver.ok('acquire', { h, wait, hold, ...lock })) };
   }
 
   /** Starts `with`, `lead` or `job`, and resolves when its body runs. */
@@ -121,7 +121,7 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
       [{}, 'ok'],
       [{ fail: true }, 'work'],
     ] as const) {
-      const scope = await enter('with', { name, wait });
+      const scope = await enter('with', { name, wait, hold });
       expect(await isFree({ name })).toBe(false);
       expect(await scope.finish(how)).toMatchObject({ outcome });
       expect(await isValid(scope.h)).toBe(false);
@@ -131,7 +131,7 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
 
   it('taking a lock that the caller holds fails immediately', async () => {
     const name = unique('nested');
-    const { h, finish } = await enter('with', { name, wait, mode: 'read' });
+    const { h, finish } = await enter('with', { name, wait, hold, mode: 'read' });
     for (const mode of ['read', 'write']) {
       const response = await driver.call('nested', { h, name, wait, mode });
       expect(response).toMatchObject({ outcome: 'reentrant' });
@@ -232,7 +232,7 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
 
   it('a scope fails if its lock was lost', async () => {
     const name = unique('lose-scope');
-    const { h, finish } = await enter('with', { name, wait });
+    const { h, finish } = await enter('with', { name, wait, hold });
     await backend.lose(name);
     await driver.ok('lost', { h });
     expect(await finish()).toMatchObject({ outcome: 'lost' });
@@ -340,12 +340,10 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
     const name = unique('large');
     const below = await largeCluster.node.lock(name).run(({ fence }) => fence);
     expect(below).toBeGreaterThan(2n ** 64n);
-    await using own = await (kind === 'fake'
-      ? startFake(api, below + 1n)
-      : startReal(api, largeCluster, largeSidecar.url));
-    const fence = fenceOf(await own.driver.ok('acquire', { h: 'h', name, wait }));
-    const { holders } = await largeCluster.node.lock(name).status();
-    expect(String(fence)).toBe(kind === 'fake' ? String(below + 1n) : holders[0]?.fence);
+    const real = kind === 'fake' ? undefined : await startReal(api, largeCluster, largeSidecar.url);
+    await using own = real ?? (await startFake(api, below + 1n));
+    const fence = fenceOf(await own.driver.ok('acquire', { h: 'h', name, wait, hold }));
+    expect(fence).toBe(real ? await real.grantedFence(name) : below + 1n);
     expect((await own.driver.call('fence64', { h: 'h' })).outcome).not.toBe('ok');
     expect(await own.driver.ok('status', { name })).toMatchObject({ held: 'true' });
     await own.driver.ok('release', { h: 'h' });
