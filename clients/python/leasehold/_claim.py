@@ -1,0 +1,149 @@
+"""The requests of one acquisition. Locks, elections and job runs share this life cycle."""
+
+from __future__ import annotations
+
+import logging
+import os
+from contextlib import suppress
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Mapping
+
+from . import _time
+from ._errors import LeaseholdError, LockLost, LockTimeout, Unavailable, unreachable
+from ._event import Event
+from ._http import Json, Transport
+from ._process import current_process
+
+logger = logging.getLogger("leasehold")
+
+# All times are in seconds.
+RESPONSE_TIMEOUT = 5.0
+# Before it responds to a try, the sidecar may have to watch a dead holder for a whole TTL.
+TRY_TIMEOUT = 30.0
+WITHDRAW_TIMEOUT = 1.0
+RETRY_DELAY = 0.2
+
+
+@dataclass(frozen=True)
+class Grant:
+    """A response that says that the caller holds the claim."""
+
+    fence: int
+    valid_until: float
+    held_for: float
+    release_reason: str | None
+    tick: datetime | None
+    try_number: int
+
+
+class Claim:
+    """One id at the sidecar: first a waiter, then a holder."""
+
+    def __init__(
+        self, transport: Transport, path: str, name: str, query: Mapping[str, str], *, is_job: bool
+    ) -> None:
+        self.transport = transport
+        self.name = name
+        self.id = os.urandom(16).hex()
+        self.key = (transport.url, path)
+        self.process = current_process()
+        self.cancelled = Event()
+        self._path = path
+        self._query = query
+        self._is_job = is_job
+
+    def acquire(self, wait: float) -> Grant:
+        """Waits for a valid grant. After a lost response, the same id gets the same grant."""
+        deadline = _time.now() + wait
+        margin = RESPONSE_TIMEOUT if wait else TRY_TIMEOUT + self._lock_delay()
+        failures = 0
+        while not self.cancelled:
+            remaining = max(0, deadline - _time.now())
+            step = min(remaining, _time.MAX_SECONDS)
+            query = {"id": self.id, **self._query}
+            if not self._is_job:
+                query["wait"] = _time.encode(step)
+            try:
+                grant = self._request_grant("POST", self._path, query, step + margin)
+            except LockTimeout:
+                if step == remaining:
+                    raise
+            except Unavailable as error:
+                failures += 1
+                # Even a try is repeated once, because only its response may have been lost.
+                if failures > 1 and _time.now() >= deadline:
+                    raise
+                if failures == 3:
+                    logger.warning("Retrying to acquire %r: %s", self.name, error)
+                margin = RESPONSE_TIMEOUT
+                self.cancelled.wait(RETRY_DELAY if failures > 1 else 0)
+            else:
+                # If the process was paused meanwhile, the next request renews the grant or fails.
+                if _time.now() < grant.valid_until:
+                    return grant
+                self.cancelled.wait(RETRY_DELAY)
+        raise LockLost("ABORTED", f"the wait for {self.name!r} was cancelled", 410)
+
+    def renew(self, timeout: float) -> Grant:
+        return self._request_grant("PUT", f"{self._path}/{self.id}", {}, timeout)
+
+    def poll(self, wait: float, timeout: float) -> Grant:
+        """Returns after `wait`, or earlier if somebody requests a release."""
+        query = {"wait": _time.encode(wait)}
+        return self._request_grant("GET", f"{self._path}/{self.id}", query, timeout)
+
+    def release(self, failure: str | None, timeout: float) -> None:
+        """Retries until `timeout`. If that fails, the claim expires because nobody renews it."""
+        query = {"outcome": "failed", "error": failure} if self._is_job and failure else {}
+        deadline = _time.now() + timeout
+        while self.process.is_current:
+            try:
+                self.transport.request("DELETE", f"{self._path}/{self.id}", query, timeout)
+            except LeaseholdError as error:
+                timeout = deadline - _time.now() - RETRY_DELAY
+                if not isinstance(error, Unavailable) or timeout <= 0:
+                    logger.warning("Could not release %r, so it will expire: %s", self.name, error)
+                    return
+                Event().wait(RETRY_DELAY)
+            else:
+                return
+
+    def withdraw(self) -> None:
+        """Ends the wait, and releases a grant that the caller has not received."""
+        self.cancelled.set()
+        query = {"outcome": "failed", "error": "not started"} if self._is_job else {}
+        if self.process.is_current:
+            with suppress(LeaseholdError):
+                self.transport.request("DELETE", f"{self._path}/{self.id}", query, WITHDRAW_TIMEOUT)
+
+    def _lock_delay(self) -> float:
+        return _time.seconds(self._query.get("lockDelay", 0), "lock_delay")
+
+    def _request_grant(
+        self, method: str, path: str, query: Mapping[str, str], timeout: float
+    ) -> Grant:
+        # Greenlets, unlike threads, continue in a forked child.
+        if not self.process.is_current:
+            raise forked(self.name)
+        sent = _time.now()
+        body = self.transport.request(method, path, query, timeout)
+        if not {"fence", "waited", "heldFor"} <= body.keys():
+            raise unreachable(self.transport.url, "the response is not a grant")
+        return _parse_grant(body, sent)
+
+
+def forked(name: str) -> LockLost:
+    return LockLost("LOST", f"{name!r} belongs to the parent process, not to its fork", 410)
+
+
+def _parse_grant(body: Json, sent: float) -> Grant:
+    tick = body.get("tick")
+    return Grant(
+        fence=int(body["fence"]),
+        valid_until=sent + body["waited"] + body["heldFor"],
+        held_for=body["heldFor"],
+        release_reason=body.get("releaseRequested"),
+        tick=_time.parse_timestamp(tick) if tick else None,
+        try_number=body.get("tryNumber", 1),
+    )

@@ -1,0 +1,120 @@
+"""Runs the whole body of a decorated function under a hold."""
+
+from __future__ import annotations
+
+import functools
+import inspect
+from typing import TYPE_CHECKING, Any, Callable, TypeVar, cast
+
+from ._scope import Scoped, cancel_on_loss
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncGenerator, Generator
+
+F = TypeVar("F", bound=Callable[..., Any])
+T = TypeVar("T")
+
+
+def is_async(function: object) -> bool:
+    return _is_kind(function, inspect.iscoroutinefunction)
+
+
+def is_generator(function: object) -> bool:
+    return _is_kind(function, inspect.isgeneratorfunction)
+
+
+def is_async_generator(function: object) -> bool:
+    return _is_kind(function, inspect.isasyncgenfunction)
+
+
+def _is_kind(function: object, test: Callable[[object], bool]) -> bool:
+    if not callable(function):
+        raise TypeError(f"expected a function: got {function!r}")
+    return test(function) or test(type(function).__call__)
+
+
+def reject_deferred(result: T) -> T:
+    """Raises if `result` is work that would start only after the release.
+
+    That happens if another decorator hides a coroutine function or a generator function.
+    """
+    # The objects of @contextmanager and @asynccontextmanager keep their generator in `gen`.
+    work = getattr(result, "gen", None) if type(result).__module__ == "contextlib" else result
+    if inspect.iscoroutine(work):
+        work.close()
+    elif not inspect.isasyncgen(work) and not (
+        inspect.isgenerator(work) and work.gi_code.co_name != "<genexpr>"
+    ):
+        return result
+    raise TypeError(
+        f"the function returned {work!r}, which would run after the release. Apply the leasehold "
+        "decorator directly to the async or generator function, or use a `with` block inside it."
+    )
+
+
+def decorate(scoped: Scoped, function: F) -> F:
+    """Wraps a function of any kind so that its whole body runs under a hold."""
+
+    def call(*args: Any, **kwargs: Any) -> Any:
+        with scoped.acquire():
+            return reject_deferred(function(*args, **kwargs))
+
+    async def call_async(*args: Any, **kwargs: Any) -> Any:
+        async with await scoped.acquire_async() as held:
+            with cancel_on_loss(held):
+                return reject_deferred(await function(*args, **kwargs))
+
+    def generate(*args: Any, **kwargs: Any) -> Generator[Any, Any, Any]:
+        with scoped.acquire() as held:
+            generator = function(*args, **kwargs)
+            resume, value = generator.send, None
+            try:
+                while True:
+                    try:
+                        item = resume(value)
+                    except StopIteration as stop:
+                        return stop.value
+                    try:
+                        resume, value = generator.send, (yield item)
+                        held.check()
+                    except GeneratorExit:
+                        raise
+                    except BaseException as error:
+                        resume, value = generator.throw, error
+                        if not held.valid:
+                            raise
+            finally:
+                generator.close()
+
+    async def generate_async(*args: Any, **kwargs: Any) -> AsyncGenerator[Any, Any]:
+        async with await scoped.acquire_async() as held:
+            generator = function(*args, **kwargs)
+            resume, value = generator.asend, None
+            try:
+                while True:
+                    try:
+                        # Between items the consumer runs, and its task must not be cancelled.
+                        with cancel_on_loss(held):
+                            item = await resume(value)
+                    except StopAsyncIteration:
+                        return
+                    try:
+                        resume, value = generator.asend, (yield item)
+                        held.check()
+                    except GeneratorExit:
+                        raise
+                    except BaseException as error:
+                        resume, value = generator.athrow, error
+                        if not held.valid:
+                            raise
+            finally:
+                await generator.aclose()
+
+    wrapper: Callable[..., Any] = call
+    if is_async(function):
+        wrapper = call_async
+    elif is_generator(function):
+        wrapper = generate
+    elif is_async_generator(function):
+        wrapper = generate_async
+    return cast("F", functools.wraps(function)(wrapper))

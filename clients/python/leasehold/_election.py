@@ -1,0 +1,152 @@
+"""Leader election."""
+
+from __future__ import annotations
+
+import _thread
+import sys
+from contextlib import suppress
+from functools import partial
+from typing import TYPE_CHECKING, Callable
+
+from ._claim import Claim, logger
+from ._decorator import reject_deferred
+from ._errors import LockLost
+from ._event import Event
+from ._held import Held
+from ._process import current_process
+from ._resource import Resource, acquire, acquire_async, is_held_by_caller, reentrant
+from ._scope import Interrupter, Scoped
+from ._status import Status, parse_status
+from ._threads import in_thread
+from ._time import Duration, wait_seconds
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable
+    from types import TracebackType
+
+
+class Election(Scoped):
+    """A candidate. `with` and `async with` lead for one term, and `run` for one after another.
+
+    The leader must stop its work when `term.should_stop` is set: it has lost the term, or it was
+    asked to resign. Async work is cancelled then. Leaving the block resigns.
+    """
+
+    def __init__(self, resource: Resource, wait: Duration | None) -> None:
+        super().__init__()
+        self.name = resource.name
+        self._resource = resource
+        self._wait = wait_seconds(wait)
+        self._stopped = Event()
+        self._on_stop: list[Callable[[], None]] = []
+
+    def acquire(self) -> Held:
+        """Campaigns until the caller leads. Raises `LockTimeout` after the election's `wait`."""
+        return acquire(self._new_claim(), self._wait, Held)
+
+    async def acquire_async(self) -> Held:
+        return await acquire_async(self._new_claim(), self._wait, Held)
+
+    def run(self, work: Callable[[Held], object]) -> None:
+        """Calls `work` in each term. It campaigns again if `work` returns after `should_stop`.
+
+        Ends after `stop`, if `work` returns by itself, or if `work` raises another exception than
+        the `LockLost` of its term.
+        """
+        process = current_process()
+        # A fork of the leader must not become a candidate when it leaves the term of its parent.
+        while process.is_current and (term := self._campaign()):
+            self._on_stop.append(term.should_stop.set)
+            try:
+                with term:
+                    # After `stop`, the withdrawal of the campaign may have released this term.
+                    if not self._stopped:
+                        reject_deferred(work(term))
+                    if not term.should_stop:
+                        return
+            except LockLost as error:
+                self._report_loss(term, error)
+            finally:
+                self._on_stop.remove(term.should_stop.set)
+
+    async def run_async(self, work: Callable[[Held], Awaitable[object]]) -> None:
+        """Like `run`, but `work` is cancelled at the end of a term. Cancel the task to stop."""
+        interrupter = Interrupter(self._stopped)
+        try:
+            await self._lead_terms(work)
+        except BaseException as error:
+            if not interrupter.stop(error):
+                raise
+        else:
+            interrupter.stop(None)
+
+    def stop(self) -> None:
+        """Ends `run` and `run_async` for good. Call it from any thread or signal handler."""
+        self._stopped.set()
+        for callback in self._on_stop.copy():
+            callback()
+
+    def status(self) -> Status:
+        """`holders[0]` is the leader, if there is one. The caller does not become a candidate."""
+        return parse_status(self._resource.status())
+
+    async def status_async(self) -> Status:
+        return await in_thread(self.status)
+
+    async def __aexit__(
+        self,
+        kind: type[BaseException] | None,
+        error: BaseException | None,
+        traceback: TracebackType | None,
+    ) -> bool:
+        return await self._leave_async(sys._getframe(1), error)
+
+    def __repr__(self) -> str:
+        return f"<Election {self.name!r}>"
+
+    def _interrupt_event(self, held: Held) -> Event:
+        return held.should_stop
+
+    def _new_claim(self) -> Claim:
+        claim = self._resource.new_claim()
+        if is_held_by_caller(claim):
+            raise reentrant(self.name)
+        return claim
+
+    def _campaign(self) -> Held | None:
+        """Returns the next term, or None after `stop`."""
+        while not self._stopped:
+            claim = self._new_claim()
+            cancel = partial(_withdraw_in_background, claim)
+            self._on_stop.append(cancel)
+            try:
+                # LockLost means that the wait was cancelled, or that the term was lost at once.
+                with suppress(LockLost):
+                    if not self._stopped:
+                        return acquire(claim, self._wait, Held)
+            finally:
+                self._on_stop.remove(cancel)
+        return None
+
+    async def _lead_terms(self, work: Callable[[Held], Awaitable[object]]) -> None:
+        process = current_process()
+        while process.is_current and not self._stopped:
+            term = None
+            try:
+                async with self as term:
+                    reject_deferred(await work(term))
+                    if not term.should_stop:
+                        return
+            except LockLost as error:
+                self._report_loss(term, error)
+
+    def _report_loss(self, term: Held | None, error: LockLost) -> None:
+        if term is not None and not term.lost:
+            raise error  # The work has lost a lock of its own.
+        logger.warning("Lost the leadership of %r: %s", self.name, error)
+
+
+def _withdraw_in_background(claim: Claim) -> None:
+    claim.cancelled.set()
+    # Thread.start() blocks, which gevent forbids in a signal handler.
+    _thread.start_new_thread(claim.withdraw, ())

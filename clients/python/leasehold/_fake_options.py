@@ -1,0 +1,131 @@
+"""The fake's validation of parameters. The limits are those of the sidecar."""
+
+from __future__ import annotations
+
+import json
+import math
+import re
+import sys
+from dataclasses import dataclass, field
+from typing import Mapping
+
+from ._errors import invalid
+from ._status import Metadata
+from ._time import seconds
+
+MAX_NAME_LENGTH = 1024
+MAX_TEXT_LENGTH = 256
+
+_PARAMETERS = {
+    "locks": {"id", "wait", "hold", "metadata", "mode", "permits", "atMost", "lockDelay"},
+    "elections": {"id", "wait", "hold"},
+    "jobs": {"id", "hold", "every", "cron", "timeZone", "atMost", "atLeast", "retries"},
+}
+_CRON_RANGES = [(0, 59), (0, 59), (0, 23), (1, 31), (1, 12), (0, 7)]
+_CRON_WORDS = "jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec|sun|mon|tue|wed|thu|fri|sat"
+_CRON_NICKNAMES = {"@yearly", "@annually", "@monthly", "@weekly", "@daily", "@midnight", "@hourly"}
+
+
+@dataclass(frozen=True)
+class Options:
+    """The parameters of a POST. Times are in seconds."""
+
+    wait: float = 0
+    hold: float = 30
+    at_most: float = math.inf
+    lock_delay: float = 0
+    shared: bool = False
+    permits: int | None = None
+    metadata: Metadata = field(default_factory=dict)
+    every: float | None = None
+    retries: int = 0
+
+
+def parse_options(collection: str, query: Mapping[str, str], *, on_server: bool) -> Options:
+    unknown = sorted(query.keys() - _PARAMETERS[collection])
+    _require(not unknown, f"the fake has no parameter {', '.join(unknown)}")
+    options = Options(
+        wait=seconds(query.get("wait", 0), "wait"),
+        hold=seconds(query.get("hold", 30), "hold"),
+        at_most=seconds(query.get("atMost", math.inf), "at_most"),
+        lock_delay=seconds(query.get("lockDelay", 0), "lock_delay"),
+        shared=query.get("mode") == "read",
+        permits=_integer(query, "permits", 1, 1_000_000),
+        metadata=_metadata(query.get("metadata", "{}")),
+        every=seconds(query["every"], "every") if "every" in query else None,
+        retries=_integer(query, "retries", 0, 100) or 0,
+    )
+    _require(options.hold >= 1, "hold must be at least 1 second")
+    _require(options.at_most > 0, "at_most must be longer than 0")
+    delay = options.lock_delay
+    _require(delay % 1 == 0 and delay <= 3600, "lock_delay must be whole seconds, up to 1 hour")
+    _require(not (on_server and delay), "locks of a lock server have no lock_delay")
+    _require(query.get("mode") in (None, "read", "write"), "mode must be read or write")
+    _require("mode" not in query or "permits" not in query, "give mode or permits, not both")
+    if collection == "jobs":
+        _check_schedule(query, options)
+    return options
+
+
+def _check_schedule(query: Mapping[str, str], options: Options) -> None:
+    _require(1 <= options.at_most <= 168 * 3600, "at_most must be from 1 second to 168 hours")
+    if options.every is None:
+        _require(_is_cron(query["cron"]), f"{query['cron']!r} is not a cron expression")
+        _require(_is_time_zone(query.get("timeZone", "UTC")), "time_zone must be an IANA name")
+        return
+    at_least = seconds(query.get("atLeast", 0), "at_least")
+    _require(options.every >= 1, "every must be at least 1 second")
+    _require(at_least < options.every, "at_least must be shorter than every")
+    _require("timeZone" not in query, "time_zone needs cron")
+
+
+def _is_cron(expression: str) -> bool:
+    """Checks the number of fields, their characters and the ranges of their numbers."""
+    fields = expression.lower().split()
+    if len(fields) not in (5, 6):
+        return expression in _CRON_NICKNAMES
+    return all(
+        re.fullmatch(rf"([\d*?,/#lw+-]|{_CRON_WORDS})+", text)
+        and all(low <= int(number) <= high for number in re.findall(r"(?<![/#\d])\d+", text))
+        for text, (low, high) in zip(fields, _CRON_RANGES[-len(fields) :])
+    )
+
+
+def _is_time_zone(name: str) -> bool:
+    if name == "UTC" or sys.version_info < (3, 9):
+        return True
+    import zoneinfo
+
+    # Without a time zone database, the name cannot be checked.
+    known = {zone.lower() for zone in zoneinfo.available_timezones()}
+    return not known or name.lower() in known
+
+
+def _integer(query: Mapping[str, str], key: str, low: int, high: int) -> int | None:
+    if key not in query:
+        return None
+    is_valid = query[key].isdecimal() and low <= int(query[key]) <= high
+    _require(is_valid, f"{key} must be a whole number from {low} to {high}")
+    return int(query[key])
+
+
+def _metadata(text: str) -> Metadata:
+    try:
+        metadata = json.loads(text)
+        compact = json.dumps(metadata, ensure_ascii=False, allow_nan=False, separators=(",", ":"))
+    except ValueError as error:
+        raise invalid(f"metadata is not valid JSON: {error}") from None
+    if not isinstance(metadata, dict) or not all(
+        isinstance(value, (str, int, float)) for value in metadata.values()
+    ):
+        raise invalid("metadata must map names to strings, numbers or booleans")
+    _require(
+        len(compact) + 5 * compact.count(" ") <= MAX_TEXT_LENGTH,
+        f"metadata has at most {MAX_TEXT_LENGTH} characters as JSON, and a space counts as 6",
+    )
+    return metadata
+
+
+def _require(condition: bool, message: str) -> None:
+    if not condition:
+        raise invalid(message)

@@ -1,0 +1,279 @@
+"""The sidecar's API in memory, so that the fake runs the same client code as production."""
+
+from __future__ import annotations
+
+import math
+import re
+import threading
+import time
+from dataclasses import dataclass, field
+from datetime import datetime, timezone
+from typing import Callable, Mapping, NoReturn
+from urllib.parse import unquote
+
+from . import _time
+from ._errors import Conflict, LockLost, LockTimeout, invalid, unreachable
+from ._fake_options import MAX_NAME_LENGTH, MAX_TEXT_LENGTH, Options, parse_options
+from ._http import Json
+from ._process import current_process
+
+# All times are in seconds.
+MAX_VALIDITY = 12.0
+EXPIRY_CHECK_INTERVAL = 0.05
+
+_PATH = re.compile(r"(?:/servers/([^/]*))?/([a-z-]+)/([^/]+)(?:/([^/]+))?")
+
+
+@dataclass(eq=False)
+class _Claim:
+    id: str
+    options: Options
+    since: float = field(default_factory=time.time)
+    fence: int | None = None
+    renewed_until: float = math.inf
+    ends_at: float = math.inf
+    release_reason: str | None = None
+    loss: tuple[str, str] | None = None
+    refresh: Callable[[], None] = lambda: None
+
+
+@dataclass
+class _Record:
+    """The state of one lock, election or job."""
+
+    collection: str
+    name: str
+    holders: list[_Claim] = field(default_factory=list)
+    queue: list[_Claim] = field(default_factory=list)
+    delayed: list[tuple[Options, float]] = field(default_factory=list)
+    """Dead holders that count until their lock delay is over."""
+    tick: float | None = None
+    interval: float = 60
+    tries: int = 0
+    failed: bool = False
+
+
+class FakeSidecar:
+    server_prefix = ""
+
+    def __init__(self) -> None:
+        self.url = f"fake://{id(self):x}"
+        self.unavailable = False
+        self.next_fence = 1
+        self._process = current_process()
+        self._changed = threading.Condition()
+        self._records: dict[tuple[str | None, str, str], _Record] = {}
+        self._claims: dict[str, _Claim] = {}
+        self._deleted: set[str] = set()
+
+    def __reduce__(self) -> NoReturn:
+        raise TypeError("a FakeClient works in one process only, so it cannot be pickled")
+
+    def subscribe(self, hold_id: str, refresh: Callable[[], None]) -> None:
+        with self._changed:
+            claim = self._claims[hold_id]
+            claim.refresh = refresh
+            if claim.loss or claim.release_reason:
+                refresh()
+
+    def request(self, method: str, path: str, query: Mapping[str, str], timeout: float) -> Json:
+        if not self._process.is_current:
+            raise RuntimeError("a FakeClient works in one process only: use a sidecar after a fork")
+        route = _PATH.fullmatch(path)
+        if route is None or route[1] == "" or len(unquote(route[3])) > MAX_NAME_LENGTH:
+            raise invalid(f"a name has 1 to {MAX_NAME_LENGTH} characters")
+        server, collection, name, hold_id = route[1], route[2], unquote(route[3]), route[4]
+        kind = "locks" if collection == "release-requests" else collection
+        with self._changed:
+            if self.unavailable:
+                raise unreachable(self.url, "the test has made the fake unavailable")
+            record = self._records.setdefault((server, kind, name), _Record(kind, name))
+            self._settle(record)
+            if collection == "release-requests":
+                return {"name": name, "holders": self._ask(record, query.get("reason", ""))}
+            if method == "POST":
+                options = parse_options(collection, query, on_server=server is not None)
+                return self._acquire(record, query["id"], options)
+            if hold_id is None:
+                return _status(record)
+            if method == "DELETE":
+                return self._release(record, hold_id, failed=query.get("outcome") == "failed")
+            claim = self._claims[hold_id]
+            if method == "PUT":
+                claim.renewed_until = _time.now() + claim.options.hold
+            started = _time.now()
+            until, known = (
+                started + _time.seconds(query.get("wait", 0), "wait"),
+                claim.release_reason,
+            )
+            self._wait(record, until, lambda: bool(claim.loss) or claim.release_reason != known)
+            return _grant(record, claim, started)
+
+    def lose(self, name: str) -> int:
+        with self._changed:
+            holders = [(r, claim) for r in self._named(name) for claim in r.holders]
+            for record, claim in holders:
+                self._end(record, claim, ("LOST", f"the test has made {name!r} lost"), died=True)
+            return len(holders)
+
+    def request_release(self, name: str, reason: str) -> int:
+        with self._changed:
+            return sum(self._ask(record, reason) for record in self._named(name))
+
+    def next_tick(self, name: str) -> None:
+        with self._changed:
+            for record in self._named(name):
+                if record.tick is not None:
+                    record.tick += record.interval
+                    record.tries = 0
+
+    def _named(self, name: str) -> list[_Record]:
+        records = [record for record in self._records.values() if record.name == name]
+        for record in records:
+            self._settle(record)
+        return records
+
+    def _acquire(self, record: _Record, hold_id: str, options: Options) -> Json:
+        started = _time.now()
+        if hold_id in self._deleted:
+            raise LockLost("EXPIRED", f"{record.name!r} was released by this id", 410)
+        claim = self._claims.get(hold_id)
+        if claim is None:
+            claim = self._enqueue(record, _Claim(hold_id, options))
+        self._wait(record, started + options.wait, lambda: claim not in record.queue)
+        if claim in record.queue:
+            record.queue.remove(claim)
+            del self._claims[hold_id]
+            self._settle(record)
+            raise LockTimeout("TIMEOUT", f"somebody else holds {record.name!r}", 423)
+        return _grant(record, claim, started)
+
+    def _enqueue(self, record: _Record, claim: _Claim) -> _Claim:
+        options = claim.options
+        if any(other.options.permits != options.permits for other in record.holders):
+            message = f"the holders of {record.name!r} state another number of permits"
+            raise Conflict("PERMITS_DISAGREE", message, 409)
+        if record.collection == "jobs":
+            is_due = record.tries == 0 or (record.failed and record.tries <= options.retries)
+            if record.holders or not is_due:
+                raise LockTimeout("TIMEOUT", f"no tick of {record.name!r} is due", 423)
+            record.interval = options.every or 60
+            record.tick = record.tick or time.time() // record.interval * record.interval
+            record.tries += 1
+            record.failed = False
+        self._claims[claim.id] = claim
+        record.queue.append(claim)
+        self._settle(record)
+        return claim
+
+    def _release(self, record: _Record, hold_id: str, *, failed: bool) -> Json:
+        self._deleted.add(hold_id)
+        claim = self._claims.get(hold_id)
+        if claim is not None and claim.loss is None:
+            record.failed = failed
+            self._end(record, claim, ("EXPIRED", f"{record.name!r} was released"), died=False)
+            self._settle(record)
+        return {"id": hold_id, "name": record.name}
+
+    def _ask(self, record: _Record, reason: str) -> int:
+        if len(reason) > MAX_TEXT_LENGTH:
+            raise invalid(f"the reason has at most {MAX_TEXT_LENGTH} characters")
+        holders = record.holders.copy()
+        for claim in holders:
+            claim.release_reason = f"somebody asks for {record.name!r}: {reason or 'no reason'}"
+            self._notify(claim)
+        return len(holders)
+
+    def _end(self, record: _Record, claim: _Claim, loss: tuple[str, str], *, died: bool) -> None:
+        if claim.loss is not None:
+            return
+        claim.loss = loss
+        (record.holders if claim in record.holders else record.queue).remove(claim)
+        if died:
+            record.failed = True
+            record.delayed.append((claim.options, _time.now() + claim.options.lock_delay))
+        self._notify(claim)
+
+    def _notify(self, claim: _Claim) -> None:
+        """Updates the holder before any waiter can run, also if the fake is unavailable."""
+        unavailable, self.unavailable = self.unavailable, False
+        try:
+            claim.refresh()
+        finally:
+            self.unavailable = unavailable
+        self._changed.notify_all()
+
+    def _settle(self, record: _Record) -> None:
+        """Ends expired holds, and grants the lock to waiters in their order."""
+        now = _time.now()
+        for claim in record.holders.copy():
+            if now >= min(claim.ends_at, claim.renewed_until):
+                loss = ("EXPIRED", f"{record.name!r} has expired")
+                self._end(record, claim, loss, died=claim.renewed_until < claim.ends_at)
+        record.delayed = [(options, end) for options, end in record.delayed if end > now]
+        while record.queue and _fits(record, record.queue[0].options):
+            claim = record.queue.pop(0)
+            claim.fence, self.next_fence = self.next_fence, self.next_fence + 1
+            claim.since = time.time()
+            claim.renewed_until = now + claim.options.hold
+            claim.ends_at = now + claim.options.at_most
+            record.holders.append(claim)
+            self._changed.notify_all()
+
+    def _wait(self, record: _Record, until: float, is_done: Callable[[], bool]) -> None:
+        while not is_done() and (remaining := until - _time.now()) > 0:
+            self._changed.wait(min(remaining, EXPIRY_CHECK_INTERVAL))
+            self._settle(record)
+
+
+def _fits(record: _Record, wanted: Options) -> bool:
+    taken = [claim.options for claim in record.holders] + [dead for dead, _ in record.delayed]
+    if wanted.permits is not None:
+        return len(taken) < wanted.permits and all(other.permits for other in taken)
+    return all(wanted.shared and other.shared for other in taken)
+
+
+def _grant(record: _Record, claim: _Claim, started: float) -> Json:
+    if claim.loss is not None:
+        raise LockLost(*claim.loss, 410)
+    now = _time.now()
+    return {
+        "name": record.name,
+        "fence": str(claim.fence),
+        "waited": now - started,
+        "heldFor": max(0, min(MAX_VALIDITY, claim.renewed_until - now, claim.ends_at - now)),
+        "releaseRequested": claim.release_reason,
+        "tick": None if record.tick is None else _timestamp(record.tick),
+        "tryNumber": record.tries,
+    }
+
+
+def _status(record: _Record) -> Json:
+    held = bool(record.holders)
+    states = {"locks": ("free", "held"), "elections": ("free", "led"), "jobs": ("idle", "running")}
+    limit = record.holders[0].options.permits if held else None
+    return {
+        "name": record.name,
+        "held": held,
+        "state": states[record.collection][held],
+        "holding": len(record.holders),
+        "waiting": len(record.queue),
+        "holders": [_participant(claim) for claim in record.holders],
+        "queue": [_participant(claim) for claim in record.queue],
+        "permits": {"limit": limit} if limit else None,
+    }
+
+
+def _participant(claim: _Claim) -> Json:
+    options = claim.options
+    return {
+        "process": "fake",
+        "since": _timestamp(claim.since),
+        "mode": "permit" if options.permits else "shared" if options.shared else "exclusive",
+        "fence": None if claim.fence is None else str(claim.fence),
+        "metadata": dict(options.metadata),
+    }
+
+
+def _timestamp(epoch_seconds: float) -> str:
+    return datetime.fromtimestamp(epoch_seconds, timezone.utc).isoformat()

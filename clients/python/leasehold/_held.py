@@ -1,0 +1,272 @@
+"""What a caller has between acquire and release, and its renewal in the background."""
+
+from __future__ import annotations
+
+import time
+from contextlib import suppress
+from contextvars import ContextVar
+from datetime import datetime
+from typing import TYPE_CHECKING, Callable, NoReturn
+
+from . import _time
+from ._claim import RETRY_DELAY, WITHDRAW_TIMEOUT, Claim, Grant, forked, logger
+from ._errors import LeaseholdError, LockLost
+from ._event import Event
+from ._process import Process, start_thread
+from ._threads import in_thread
+
+if TYPE_CHECKING:
+    from types import TracebackType
+
+    from typing_extensions import Self
+
+# All times are in seconds.
+RELEASE_TIMEOUT = 3.0
+# Most holds end sooner than this, and never need a thread.
+KEEPALIVE_DELAY = 0.05
+MIN_RENEW_INTERVAL = 0.05
+
+_context: ContextVar[tuple[Held, ...]] = ContextVar("leasehold", default=())
+
+
+class Held:
+    """A lock, a permit or a leader's term. It is renewed until it is released or lost.
+
+    The garbage collector never releases it. As a context manager, it is released on exit.
+    """
+
+    name: str
+    fence: int
+    """The fencing token, which grows with each holder. It can exceed 64 bits."""
+    lost: Event
+    """Set when the hold is lost."""
+    release_requested: Event
+    """Set when somebody asks for a release. The hold stays valid."""
+    release_reason: str | None
+    should_stop: Event
+    """Set when the hold is lost or released, or when somebody asks for a release."""
+
+    def __init__(self, claim: Claim, grant: Grant) -> None:
+        self.name = claim.name
+        self.fence = grant.fence
+        self.release_reason = None
+        self.lost = Event(self._remaining)
+        self.release_requested = Event()
+        self.should_stop = Event(self._remaining)
+        self._claim = claim
+        self._valid_until = grant.valid_until
+        self._renew_at = _renewal_time(grant)
+        # The first entry is the outcome: None for a release, or the loss. Appending is atomic.
+        self._endings: list[LockLost | None] = []
+        self._released = False
+        self._last_error: LeaseholdError | None = None
+        self._apply(grant)
+
+    @property
+    def valid(self) -> bool:
+        """Whether this process still holds it. Reads the clock, so it is right after a pause."""
+        return self._remaining() > 0
+
+    def check(self) -> None:
+        """Raises `LockLost` unless the hold is valid."""
+        if not self.valid:
+            self._raise_if_lost()
+            raise LockLost("EXPIRED", f"{self.name!r} was released", 410)
+
+    def release(self) -> None:
+        """Releases the hold, from any thread. Raises `LockLost` if it was lost. Idempotent."""
+        self._exit(None)
+
+    async def release_async(self) -> None:
+        """Like `release`. The release completes even if the task is cancelled."""
+        await self._exit_async(None)
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(
+        self,
+        kind: type[BaseException] | None,
+        error: BaseException | None,
+        traceback: TracebackType | None,
+    ) -> None:
+        self._exit(error)
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(
+        self,
+        kind: type[BaseException] | None,
+        error: BaseException | None,
+        traceback: TracebackType | None,
+    ) -> None:
+        await self._exit_async(error)
+
+    def __repr__(self) -> str:
+        return f"<{type(self).__name__} {self.name!r} fence={self.fence} valid={self.valid}>"
+
+    def __reduce__(self) -> NoReturn:
+        raise TypeError("a hold cannot be copied or sent to another process: pass its fence")
+
+    def _start(self) -> None:
+        """Registers the hold with the caller's context, and starts renewing it."""
+        self.check()
+        _context.set((*context_holds(), self))
+        self._claim.transport.subscribe(self._claim.id, self._refresh)
+        _call_later(self._claim.process, self._start_keepalive)
+
+    def _exit(self, error: BaseException | None) -> None:
+        """Releases the hold. An error of the work takes precedence over `LockLost`."""
+        if send := self._prepare_release(error):
+            send()
+        if error is None:
+            self._raise_if_lost()
+
+    async def _exit_async(self, error: BaseException | None) -> None:
+        if send := self._prepare_release(error):
+            # The interpreter waits for this thread, so the release also survives the event loop.
+            await in_thread(send, daemon=False)
+        if error is None:
+            self._raise_if_lost()
+
+    def _prepare_release(self, error: BaseException | None) -> Callable[[], None] | None:
+        """Invalidates the hold. Returns the request that remains to be sent, if there is one."""
+        was_valid = self.valid
+        self._end(None)
+        if self._released:
+            return None
+        self._released = True
+        # Everybody who can read Leases sees the failure of a job, so the message is left out.
+        cause = error if error is not None else self._endings[0]
+        failure = None if cause is None else type(cause).__name__
+        timeout = RELEASE_TIMEOUT if was_valid else WITHDRAW_TIMEOUT
+        return lambda: self._claim.release(failure, timeout)
+
+    def _raise_if_lost(self) -> None:
+        if self._endings and (loss := self._endings[0]):
+            raise LockLost(loss.code, loss.message, loss.status)
+
+    def _remaining(self) -> float:
+        """Returns the seconds of validity that are left, and ends the hold if there are none."""
+        if self._endings:
+            return 0
+        if not self._claim.process.is_current:
+            self._end(forked(self.name))
+            return 0
+        remaining = self._valid_until - _time.now()
+        if remaining > 0 and not self.lost._is_set:
+            return remaining
+        reason = self._last_error or "the process was paused, or the hold reached its at_most"
+        self._end(LockLost("LOST", f"{self.name!r} expired while the work ran: {reason}", 410))
+        return 0
+
+    def _end(self, loss: LockLost | None) -> None:
+        self._endings.append(loss)
+        if self._endings[0] is not None:
+            self.lost.set()
+        self.should_stop.set()
+
+    def _apply(self, grant: Grant) -> None:
+        # A late response must not revive a hold that has expired.
+        if not self.valid:
+            return
+        self._valid_until = max(self._valid_until, grant.valid_until)
+        self._last_error = None
+        if grant.release_reason is not None:
+            self.release_reason = grant.release_reason
+            self.release_requested.set()
+            self.should_stop.set()
+
+    def _refresh(self) -> None:
+        try:
+            self._apply(self._claim.poll(0, WITHDRAW_TIMEOUT))
+        except LockLost as loss:
+            self._end(loss)
+
+    def _start_keepalive(self) -> None:
+        if self.valid:
+            _start_or_warn(self._keep_alive)
+
+    def _keep_alive(self) -> None:
+        while (remaining := self._remaining()) > 0:
+            until_renewal = self._renew_at - _time.now()
+            try:
+                # Each timeout leaves time for another attempt before the hold expires.
+                if until_renewal > 0:
+                    grant = self._claim.poll(until_renewal, (until_renewal + remaining) / 2)
+                else:
+                    grant = self._claim.renew(max(MIN_RENEW_INTERVAL, remaining / 2))
+                    self._renew_at = _renewal_time(grant)
+                self._apply(grant)
+            except LockLost as loss:
+                self._end(loss)
+            except LeaseholdError as error:
+                self._last_error = error
+                self.lost.wait(min(RETRY_DELAY, remaining / 4))
+
+
+class Run(Held):
+    """One run of a scheduled job."""
+
+    tick: datetime
+    """The time for which the run was scheduled, in UTC."""
+    try_number: int
+    """1, or more if the job has `retries` and the tick has failed before."""
+
+    def __init__(self, claim: Claim, grant: Grant) -> None:
+        super().__init__(claim, grant)
+        if grant.tick is None:
+            raise LeaseholdError("API_ERROR", f"the run of {claim.name!r} has no tick", 500)
+        self.tick = grant.tick
+        self.try_number = grant.try_number
+
+
+def current() -> Held:
+    """Returns the caller's innermost hold. This is how a decorated function gets its fence."""
+    holds = context_holds()
+    if not holds:
+        raise LookupError("the caller holds no lock, leads no election and runs no job")
+    return holds[-1]
+
+
+def current_run() -> Run:
+    """Returns the job run that the caller is in."""
+    for held in reversed(context_holds()):
+        if isinstance(held, Run):
+            return held
+    raise LookupError("the caller runs no job")
+
+
+def context_holds() -> list[Held]:
+    """Returns the unreleased holds of this thread or task, and those that it has inherited."""
+    return [held for held in _context.get() if not held._released]
+
+
+def _renewal_time(grant: Grant) -> float:
+    return max(grant.valid_until - grant.held_for * 2 / 3, _time.now() + MIN_RENEW_INTERVAL)
+
+
+def _call_later(process: Process, callback: Callable[[], None]) -> None:
+    """Runs `callback` within `KEEPALIVE_DELAY`. Callbacks of that interval share one thread."""
+    process.pending_keepalives.append(callback)
+    if process.keepalives_scheduled:
+        return
+
+    def run_pending() -> None:
+        # Only this thread sets the flag, so a failed or interrupted start cannot leave it set.
+        process.keepalives_scheduled = True
+        time.sleep(KEEPALIVE_DELAY)
+        process.keepalives_scheduled = False
+        with suppress(IndexError):
+            while True:
+                process.pending_keepalives.popleft()()
+
+    _start_or_warn(run_pending)
+
+
+def _start_or_warn(target: Callable[[], None]) -> None:
+    try:
+        start_thread(target)
+    except RuntimeError as error:
+        logger.warning("Cannot start the renewal thread, so the hold will expire: %s", error)

@@ -1,0 +1,98 @@
+"""Jobs that run once per tick, in one of all processes."""
+
+from __future__ import annotations
+
+import functools
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any, Callable, Generic, TypeVar, overload
+
+from ._decorator import is_async, is_async_generator, is_generator, reject_deferred
+from ._errors import LockTimeout
+from ._held import Run
+from ._resource import Resource, acquire, acquire_async
+from ._scope import cancel_on_loss
+from ._status import Status, parse_status
+from ._threads import in_thread
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Coroutine
+    from datetime import datetime
+
+    from typing_extensions import ParamSpec
+
+    P = ParamSpec("P")
+
+T = TypeVar("T")
+
+
+@dataclass(frozen=True)
+class RunResult(Generic[T]):
+    """The tick that has run, and the value that the work returned."""
+
+    tick: datetime
+    value: T
+
+
+class Job:
+    """Runs the latest tick of a schedule, unless another process has. It has no timer."""
+
+    def __init__(self, resource: Resource) -> None:
+        self.name = resource.name
+        self._resource = resource
+
+    def try_run(self, work: Callable[[Run], T]) -> RunResult[T] | None:
+        """Calls `work` if a tick is due, and returns None otherwise.
+
+        If `work` raises, the run is recorded as failed. Raises `LockLost` if the run was lost or
+        took longer than `at_most`.
+        """
+        if is_async(work) or is_generator(work) or is_async_generator(work):
+            raise TypeError("try_run needs a plain function: for `async def`, use try_run_async")
+        try:
+            run = acquire(self._resource.new_claim(), 0, Run)
+        except LockTimeout:
+            return None
+        with run:
+            return RunResult(run.tick, reject_deferred(work(run)))
+
+    async def try_run_async(self, work: Callable[[Run], Awaitable[T]]) -> RunResult[T] | None:
+        """Like `try_run`. If the run is lost, `work` is cancelled."""
+        try:
+            run = await acquire_async(self._resource.new_claim(), 0, Run)
+        except LockTimeout:
+            return None
+        async with run:
+            with cancel_on_loss(run):
+                return RunResult(run.tick, reject_deferred(await work(run)))
+
+    def status(self) -> Status:
+        return parse_status(self._resource.status())
+
+    async def status_async(self) -> Status:
+        return await in_thread(self.status)
+
+    @overload
+    def __call__(
+        self, function: Callable[P, Coroutine[Any, Any, T]]
+    ) -> Callable[P, Coroutine[Any, Any, T | None]]: ...
+
+    @overload
+    def __call__(self, function: Callable[P, T]) -> Callable[P, T | None]: ...
+
+    def __call__(self, function: Callable[..., Any]) -> Callable[..., Any]:
+        """Decorates a function. Unless a tick is due, a call does nothing and returns None."""
+        if is_generator(function) or is_async_generator(function):
+            raise TypeError("a job cannot be a generator function")
+
+        def call(*args: Any, **kwargs: Any) -> Any:
+            result = self.try_run(lambda _: function(*args, **kwargs))
+            return None if result is None else result.value
+
+        async def call_async(*args: Any, **kwargs: Any) -> Any:
+            result = await self.try_run_async(lambda _: function(*args, **kwargs))
+            return None if result is None else result.value
+
+        return functools.wraps(function)(call_async if is_async(function) else call)
+
+    def __repr__(self) -> str:
+        return f"<Job {self.name!r}>"

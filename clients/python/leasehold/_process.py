@@ -1,0 +1,76 @@
+"""State that belongs to one process and must not be used by its forks."""
+
+from __future__ import annotations
+
+import atexit
+import os
+import socket
+import threading
+from collections import deque
+from contextlib import suppress
+from typing import TYPE_CHECKING, Callable
+
+if TYPE_CHECKING:
+    from ._http import Connection
+
+
+class Process:
+    """Uses only atomic operations: a mutex could be inherited locked, or predate gevent's patch."""
+
+    def __init__(self) -> None:
+        self.pid = os.getpid()
+        self.connections: set[Connection] = set()
+        self.idle_connections: dict[tuple[str, int], deque[Connection]] = {}
+        self.pending_keepalives: deque[Callable[[], None]] = deque()
+        self.keepalives_scheduled = False
+
+    @property
+    def is_current(self) -> bool:
+        return self is current_process()
+
+
+_process = Process()
+
+
+def current_process() -> Process:
+    # Servers that fork from C, such as uWSGI, do not run Python's fork hooks.
+    if _process.pid != os.getpid():
+        _reset_after_fork()
+    return _process
+
+
+def start_thread(target: Callable[[], object], *, daemon: bool = True) -> None:
+    threading.Thread(target=target, name="leasehold", daemon=daemon).start()
+
+
+def _reset_after_fork() -> None:
+    global _process
+    inherited, _process = _process, Process()
+    for idle in inherited.idle_connections.values():
+        for connection in idle:
+            inherited.connections.discard(connection)
+            connection.close()
+    if not inherited.connections:
+        return
+    # A copy of a busy connection would hide the parent's death from the sidecar, and a greenlet
+    # that survived the fork could read the parent's response. Closing it could block on a lock of
+    # a thread that no longer exists, so its descriptor is pointed at a disconnected socket.
+    disconnected, peer = socket.socketpair()
+    peer.close()
+    with disconnected:
+        for connection in inherited.connections:
+            if connection.sock is not None:
+                with suppress(OSError):
+                    os.dup2(disconnected.fileno(), connection.sock.fileno(), inheritable=False)
+
+
+@atexit.register
+def _close_idle_connections() -> None:
+    for idle in list(current_process().idle_connections.values()):
+        with suppress(IndexError):
+            while True:
+                idle.pop().close()
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_reset_after_fork)

@@ -1,0 +1,68 @@
+"""Who holds something, and who waits for it."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Mapping, Union
+
+from ._http import Json
+from ._time import parse_timestamp
+
+Metadata = Mapping[str, Union[str, float, bool]]
+
+
+@dataclass(frozen=True)
+class Participant:
+    """A holder or a waiter. None means that the value is unknown or does not apply."""
+
+    process: str | None
+    pod: str | None
+    since: datetime | None
+    mode: str | None
+    """`exclusive`, `shared` or `permit`."""
+    fence: int | None
+    metadata: Metadata
+
+
+@dataclass(frozen=True)
+class Status:
+    """A snapshot for display. It can be outdated at once, so it never replaces a lock."""
+
+    name: str
+    held: bool
+    state: str
+    """As in `leasehold ls`, such as `held` or `free`."""
+    holding: int
+    waiting: int
+    holders: tuple[Participant, ...]
+    """The holders, the leader, or the process that runs the job."""
+    queue: tuple[Participant, ...]
+    """The first 100 waiters, in the order of their grants."""
+    permits: int | None
+    """The limit of a semaphore that is in use."""
+
+
+def parse_status(body: Json) -> Status:
+    return Status(
+        name=body["name"],
+        held=body["held"],
+        state=body["state"],
+        holding=body["holding"],
+        waiting=body["waiting"],
+        holders=tuple(map(_parse_participant, body["holders"])),
+        queue=tuple(map(_parse_participant, body["queue"])),
+        permits=body["permits"]["limit"] if body["permits"] else None,
+    )
+
+
+def _parse_participant(entry: Json) -> Participant:
+    since, fence = entry.get("since"), entry.get("fence")
+    return Participant(
+        process=entry.get("process"),
+        pod=entry.get("pod"),
+        since=parse_timestamp(since) if since else None,
+        mode=entry.get("mode"),
+        fence=int(fence) if fence else None,
+        metadata=entry.get("metadata") or {},
+    )

@@ -1,0 +1,77 @@
+"""The clock that decides validity, and durations."""
+
+from __future__ import annotations
+
+import math
+import re
+import sys
+import time
+from datetime import datetime, timedelta
+from functools import partial
+from typing import Callable, Union
+
+from ._errors import invalid
+
+Duration = Union[float, timedelta, str]
+"""Seconds, a `timedelta`, or a string such as "500ms", "30s", "5m" or "2h"."""
+
+MAX_SECONDS = 24 * 24 * 3600
+"""The longest duration that the sidecar accepts."""
+
+_DURATION = re.compile(r"(\d+(?:\.\d+)?) ?(ms|milliseconds?|s|seconds?|m|minutes?|h|hours?)")
+_UNIT_SECONDS = {"s": 1, "m": 60, "h": 3600}
+
+
+def select_clock(platform: str) -> Callable[[], float]:
+    """Returns a monotonic clock that keeps counting while the machine is suspended."""
+    # time.monotonic() stops during suspension on Linux and macOS, but not on Windows.
+    clock_id = getattr(time, "CLOCK_MONOTONIC" if platform == "darwin" else "CLOCK_BOOTTIME", None)
+    return time.monotonic if clock_id is None else partial(time.clock_gettime, clock_id)
+
+
+now = select_clock(sys.platform)
+
+
+def seconds(duration: object, option: str) -> float:
+    """Converts a `Duration`. `option` names it in the error."""
+    value = math.nan
+    if isinstance(duration, timedelta):
+        value = duration.total_seconds()
+    elif isinstance(duration, (int, float)) and not isinstance(duration, bool):
+        value = duration
+    elif duration == "0":
+        value = 0
+    elif isinstance(duration, str) and (match := _DURATION.fullmatch(duration)):
+        number, unit = float(match[1]), match[2]
+        value = number / 1000 if unit.startswith(("ms", "mil")) else number * _UNIT_SECONDS[unit[0]]
+    if not value >= 0:
+        raise invalid(
+            f"{option} must be a number of seconds, a timedelta or a string such as '30s', "
+            f"and not negative: got {duration!r}"
+        )
+    return value
+
+
+def wait_seconds(wait: Duration | None) -> float:
+    """Converts a `wait` option, for which None means no limit."""
+    return math.inf if wait is None else seconds(wait, "wait")
+
+
+def encode(value: float) -> str:
+    """Formats seconds for the sidecar. Rounds up, because a wait of 0 means something else."""
+    return f"{math.ceil(round(value * 1000, 6))}ms"
+
+
+def parameter(duration: Duration | None, option: str) -> str | None:
+    """Formats an optional duration for the sidecar."""
+    if duration is None:
+        return None
+    value = seconds(duration, option)
+    if value > MAX_SECONDS:
+        raise invalid(f"{option} must be at most 24 days: got {duration!r}")
+    return encode(value)
+
+
+def parse_timestamp(text: str) -> datetime:
+    # Before Python 3.11, fromisoformat does not accept "Z".
+    return datetime.fromisoformat(text.replace("Z", "+00:00"))

@@ -1,0 +1,52 @@
+from __future__ import annotations
+
+import os
+import uuid
+from collections.abc import Callable, Iterator
+
+import pytest
+
+import leasehold
+from leasehold import _time
+from leasehold.testing import FakeClient
+
+
+@pytest.fixture
+def fake() -> Iterator[FakeClient]:
+    with FakeClient().as_default() as client:
+        yield client
+
+
+@pytest.fixture
+def url() -> str:
+    """The URL of a real sidecar."""
+    if not os.environ.get("LEASEHOLD_URL") and not os.environ.get("CI"):
+        pytest.skip("needs a sidecar at LEASEHOLD_URL")
+    return os.environ["LEASEHOLD_URL"]
+
+
+@pytest.fixture
+def real(url: str) -> leasehold.Client:
+    return leasehold.Client(url)
+
+
+@pytest.fixture(params=["fake", "real"])
+def client(request: pytest.FixtureRequest) -> leasehold.Client:
+    """Runs a test against the fake and against a real sidecar."""
+    return request.getfixturevalue(request.param)
+
+
+@pytest.fixture
+def name() -> str:
+    return f"python-{uuid.uuid4().hex}"
+
+
+@pytest.fixture
+def suspend(monkeypatch: pytest.MonkeyPatch) -> Callable[[float], None]:
+    """Moves the package's clock forward, like a suspension of the machine."""
+
+    def advance(seconds: float) -> None:
+        now = _time.now
+        monkeypatch.setattr(_time, "now", lambda: now() + seconds)
+
+    return advance

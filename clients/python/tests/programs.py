@@ -1,0 +1,178 @@
+"""Usage: programs.py threads|gevent FUNCTION LOCK. Each function fails by an assertion."""
+
+import sys
+
+if sys.argv[1] == "gevent":
+    from gevent import monkey
+
+    monkey.patch_all()
+
+import ctypes
+import multiprocessing
+import os
+import signal
+import time
+import traceback
+from concurrent.futures import ProcessPoolExecutor
+
+from support import TIMEOUT, eventually, in_background
+
+import leasehold
+from leasehold import _time
+
+client = leasehold.Client()
+lock = client.lock(sys.argv[3], wait=TIMEOUT)
+
+
+def in_child(function, fork=os.fork):
+    pid = fork()
+    if pid == 0:
+        try:
+            function()
+        except BaseException:
+            traceback.print_exc()
+            os._exit(1)
+        os._exit(0)
+    assert os.waitpid(pid, 0)[1] == 0
+
+
+def raised_by(function):
+    try:
+        function()
+    except Exception as error:
+        return error
+    raise AssertionError("nothing was raised")
+
+
+def assert_renewed(held):
+    """Moves the clock to the time of the renewal, and waits for that."""
+    now, renew_at = _time.now, held._renew_at
+    skipped = renew_at - now()
+    _time.now = lambda: now() + skipped
+    held._claim.transport.request("POST", f"/release-requests/{held.name}", {}, TIMEOUT)
+    eventually(lambda: held._renew_at > renew_at)
+    assert held.valid
+
+
+def fork_inside_a_lock(fork=os.fork):
+    def child():
+        assert not held.valid
+        assert held.lost.wait(0)
+        assert "parent process" in str(raised_by(held.release))
+        assert lock.try_acquire() is None
+
+    with lock as held:
+        # The renewal is now in its long poll, on a connection that the child inherits.
+        eventually(
+            lambda: (
+                held._claim.process.connections
+                and not any(held._claim.process.idle_connections.values())
+            )
+        )
+        in_child(child, fork)
+        assert lock.status().holders[0].fence == held.fence
+        assert_renewed(held)
+
+
+def fork_without_hooks():
+    fork_inside_a_lock(ctypes.PyDLL(None).fork)
+
+
+def fork_after_a_lock():
+    def child():
+        with lock as held:
+            assert_renewed(held)
+
+    lock.acquire().release()
+    in_child(child)
+    lock.acquire().release()
+
+
+def fork_while_waiting():
+    """The parent gets the grant, although its child has the socket, and perhaps the greenlet."""
+
+    def child():
+        if sys.argv[1] == "gevent":
+            assert isinstance(waiter.exception(TIMEOUT), leasehold.LockLost)
+
+    with lock:
+        waiter = in_background(lock.acquire)
+        eventually(lambda: lock.status().waiting)
+        in_child(child)
+        assert lock.status().waiting == 1
+    waiter.result(TIMEOUT).release()
+
+
+def fence_of(sent_lock, wait):
+    with sent_lock.acquire(wait) as held:
+        return held.fence
+
+
+def process_pools():
+    for method in ("fork", "spawn"):
+        with ProcessPoolExecutor(2, multiprocessing.get_context(method)) as pool:
+            with lock:
+                error = pool.submit(fence_of, lock, 0).exception()
+                assert isinstance(error, leasehold.LockTimeout), error
+            assert len(set(pool.map(fence_of, [lock] * 4, [TIMEOUT] * 4))) == 4
+
+
+def greenlets_exclude_each_other():
+    import gevent
+
+    inside = []
+
+    def work():
+        with lock as held:
+            inside.append(held)
+            time.sleep(0)
+            assert inside == [held]
+            inside.pop()
+
+    gevent.joinall([gevent.spawn(work) for _ in range(8)], raise_error=True)
+
+
+def patch_after_first_use():
+    """A pooled connection from before the patch would block the hub while it waits."""
+    import gevent.monkey
+
+    held = lock.acquire()
+    gevent.monkey.patch_all()
+    waiter = gevent.spawn(lock.acquire)
+    eventually(lambda: waiter.ready() or lock.status().waiting)
+    held.release()
+    waiter.get().release()
+
+
+def gevent_timeout():
+    import gevent
+
+    error = TimeoutError("the user's deadline")
+
+    def wait():
+        with gevent.Timeout(0.05, error):
+            lock.acquire()
+
+    with lock:
+        assert gevent.spawn(raised_by, wait).get() is error
+        eventually(lambda: not lock.status().waiting)
+
+
+def gevent_thread_pool():
+    import gevent
+
+    for _ in range(2):
+        fence_of(lock, TIMEOUT)
+        gevent.get_hub().threadpool.apply(fence_of, (lock, TIMEOUT))
+
+
+def stop_from_a_signal_handler():
+    follower = client.election(lock.name)
+    signal.signal(signal.SIGALRM, lambda *_: follower.stop())
+    with in_background(client.election(lock.name).acquire).result(TIMEOUT):
+        signal.setitimer(signal.ITIMER_REAL, 0.05)
+        follower.run(lambda _: sys.exit("two leaders"))
+
+
+if __name__ == "__main__":
+    globals()[sys.argv[2]]()

@@ -1,0 +1,124 @@
+from __future__ import annotations
+
+import asyncio
+from datetime import timedelta
+
+import pytest
+from support import TIMEOUT, eventually, forever, in_background
+
+import leasehold
+
+
+@pytest.mark.parametrize("ending", ["lose", "request_release"])
+def test_run_campaigns_again_after_a_term_until_the_work_returns_by_itself(fake, ending):
+    fences = []
+
+    def work(term):
+        fences.append(term.fence)
+        if len(fences) == 1:
+            getattr(fake, ending)("x")
+            assert term.should_stop
+            assert term.valid == (ending == "request_release")
+
+    fake.election("x").run(work)
+    assert fences == [1, 2]
+    assert not fake.election("x").status().held
+
+
+@pytest.mark.parametrize("ending", ["lose", "request_release"])
+def test_run_async_cancels_the_work_and_resigns_only_after_its_cleanup(fake, ending):
+    election, valid_in_cleanup = fake.election("x"), []
+
+    async def work(term):
+        try:
+            election.stop() if valid_in_cleanup else getattr(fake, ending)("x")
+            await forever()
+        finally:
+            await asyncio.sleep(0)
+            valid_in_cleanup.append(term.valid)
+
+    asyncio.run(election.run_async(work))
+    assert valid_in_cleanup == [ending == "request_release", True]
+    assert not election.status().held
+
+
+def test_stop_ends_a_campaign_and_a_term(client, name):
+    leader, follower, terms = client.election(name), client.election(name), []
+
+    def work(term):
+        terms.append(term)
+        term.should_stop.wait()
+
+    leading = in_background(lambda: leader.run(work))
+    eventually(lambda: terms)
+    following = in_background(lambda: follower.run(work))
+    eventually(lambda: follower._on_stop)
+    follower.stop()
+    following.result(TIMEOUT)
+    assert terms[0].valid
+    leader.stop()
+    leading.result(TIMEOUT)
+    assert [term.valid for term in terms] == [False]
+
+
+def test_run_raises_the_loss_of_another_lock(fake):
+    def work(_):
+        with fake.lock("inner"):
+            fake.lose("inner")
+
+    with pytest.raises(leasehold.LockLost, match="inner"):
+        fake.election("x").run(work)
+
+
+def test_a_decorated_job_runs_once_per_tick(fake):
+    job = fake.job("x", every="1h", at_most=60)
+
+    @job
+    def tick():
+        return leasehold.current_run().tick
+
+    @job
+    async def tick_async():
+        return leasehold.current_run().tick
+
+    first = tick()
+    assert (tick(), asyncio.run(tick_async())) == (None, None)
+    fake.next_tick("x")
+    assert asyncio.run(tick_async()) == first + timedelta(hours=1)
+
+
+@pytest.mark.parametrize("retries", [0, 1])
+def test_a_failed_tick_is_repeated_only_with_retries(client, name, retries):
+    job = client.job(name, cron="0 0 1 1 *", at_most=600, retries=retries)
+    with pytest.raises(ZeroDivisionError):
+        job.try_run(lambda _: 1 / 0)
+    result = job.try_run(lambda run: run.try_number)
+    assert (result and result.value) == (2 if retries else None)
+    assert job.try_run(pytest.fail) is None
+
+
+def test_work_of_the_wrong_kind_does_not_use_up_the_tick(fake):
+    async def work(_):
+        pass
+
+    job = fake.job("x", every=60, at_most=60)
+    with pytest.raises(TypeError, match="try_run_async"):
+        job.try_run(work)
+    assert asyncio.run(job.try_run_async(work))
+
+
+@pytest.mark.parametrize(
+    "options",
+    [
+        {"every": 0.5},
+        {"every": 60, "at_least": 60},
+        {"every": 60, "time_zone": "UTC"},
+        {"every": 60, "retries": 101},
+        {"cron": "daily"},
+        {"cron": "0 25 * * *"},
+    ],
+    ids=str,
+)
+def test_the_fake_rejects_the_schedules_that_the_sidecar_rejects(client, name, options):
+    with pytest.raises(leasehold.InvalidArgument):
+        client.job(name, at_most=60, **options).try_run(pytest.fail)

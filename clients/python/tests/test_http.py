@@ -1,0 +1,117 @@
+from __future__ import annotations
+
+import errno
+import signal
+import socket
+import threading
+
+import pytest
+from support import TIMEOUT, eventually, grant, scripted_sidecar
+
+import leasehold
+
+
+@pytest.mark.parametrize(
+    "error",
+    [
+        TimeoutError(),
+        TimeoutError(errno.ETIMEDOUT, "the user's deadline"),
+        socket.timeout("timed out"),
+        ConnectionResetError(errno.ECONNRESET, "the user's error"),
+        ValueError(),
+        LookupError(),
+        KeyboardInterrupt(),
+    ],
+    ids=repr,
+)
+@pytest.mark.parametrize("interrupted", ["POST", "DELETE"])
+def test_an_exception_from_a_signal_handler_reaches_the_caller(error, interrupted):
+    methods, handled = [], threading.Event()
+
+    def handler(*_):
+        if not handled.is_set():
+            handled.set()
+            raise error
+
+    def respond(method, _):
+        methods.append(method)
+        # A signal that arrives just before a system call is handled only after that call.
+        while method == interrupted and not handled.wait(0.01):
+            signal.pthread_kill(threading.main_thread().ident, signal.SIGUSR1)
+        return None if method == "GET" else (200, grant())
+
+    signal.signal(signal.SIGUSR1, handler)
+    with scripted_sidecar(respond) as url, pytest.raises(type(error)) as caught:
+        leasehold.Client(url).lock("x").acquire().release()
+    assert caught.value is error
+    eventually(lambda: [method for method in methods if method != "GET"] == ["POST", "DELETE"])
+
+
+def test_the_error_without_a_sidecar_says_what_to_do():
+    with socket.socket() as reserved:
+        reserved.bind(("127.0.0.1", 0))
+        url = f"http://127.0.0.1:{reserved.getsockname()[1]}"
+        with pytest.raises(leasehold.Unavailable, match=f"{url}.*Start `leasehold sidecar`"):
+            leasehold.Client(url).lock("x").try_acquire()
+
+
+@pytest.mark.parametrize("response", [(200, "hello"), (200, {"name": "x"}), (404, {})])
+def test_a_response_of_another_server_is_no_grant(response):
+    with scripted_sidecar(lambda *_: response) as url, pytest.raises(leasehold.Unavailable):
+        leasehold.Client(url).lock("x").try_acquire()
+
+
+def test_a_grant_that_expired_during_a_pause_is_not_returned(suspend):
+    responses = [(200, grant()), (410, {"code": "EXPIRED", "message": "not renewed"})]
+
+    def respond(method, _):
+        suspend(601)
+        return responses.pop(0) if method == "POST" else (200, {"name": "x"})
+
+    with scripted_sidecar(respond) as url, pytest.raises(leasehold.LockLost, match="not renewed"):
+        leasehold.Client(url).lock("x").acquire()
+
+
+def test_a_late_response_does_not_revive_an_expired_hold(suspend):
+    acquired = threading.Event()
+
+    def respond(method, _):
+        if method == "GET":
+            acquired.wait(TIMEOUT)
+            suspend(601)
+            return 200, grant(heldFor=10_000, releaseRequested="wakes the test")
+        return 200, grant()
+
+    with scripted_sidecar(respond) as url:
+        held = leasehold.Client(url).lock("x").acquire()
+        acquired.set()
+        # Reading the public events would end the hold by itself.
+        eventually(lambda: held.should_stop._is_set)
+        assert not held.valid
+
+
+def test_the_url_keeps_its_prefix_and_only_locks_go_to_its_server():
+    paths = []
+
+    def respond(method, target):
+        paths.append(target.partition("?")[0])
+        return 423, {"code": "TIMEOUT", "message": "taken"}
+
+    with scripted_sidecar(respond) as url:
+        client = leasehold.Client(f"{url}/pods/uid/servers/fast/")
+        client.lock("a/b").try_acquire()
+        client.lock("a", server="other").try_acquire()
+        client.job("a", every=1, at_most=1).try_run(print)
+    assert paths == [
+        "/pods/uid/servers/fast/locks/a%2Fb",
+        "/pods/uid/servers/other/locks/a",
+        "/pods/uid/jobs/a",
+    ]
+
+
+@pytest.mark.parametrize(
+    "url", ["https://localhost", "localhost:1", "http://", "http://localhost:x", "http://a b"]
+)
+def test_a_bad_url_is_rejected(url):
+    with pytest.raises(leasehold.InvalidArgument, match="url"):
+        leasehold.Client(url)

@@ -1,0 +1,110 @@
+"""Runs the code blocks of the README."""
+
+from __future__ import annotations
+
+import asyncio
+import re
+import threading
+from pathlib import Path
+from unittest.mock import AsyncMock, Mock
+
+import pytest
+from support import TIMEOUT
+
+import leasehold
+
+README = Path(__file__).parents[1].joinpath("README.md").read_text(encoding="utf-8")
+# Warnings of the frameworks are not about this package.
+pytestmark = pytest.mark.filterwarnings("default")
+
+
+def run_block(heading, **names):
+    code = re.search(rf"# {heading}\n.*?```python\n(.*?)```", README, re.DOTALL)[1]
+    namespace = {"__name__": "readme", "leasehold": leasehold, **names}
+    exec(compile(code, heading, "exec", dont_inherit=True), namespace)
+    return namespace
+
+
+def test_first_lock(fake, capsys):
+    run_block("leasehold for Python")
+    assert "fencing token 1" in capsys.readouterr().out
+
+
+def test_locks(fake):
+    send, send_async = Mock(), AsyncMock()
+    next_invoice = iter(["a", None]).__next__
+    block = run_block(
+        "Locks", client=fake, send=send, send_async=send_async, next_invoice=next_invoice
+    )
+    block["send_invoices"]()
+    asyncio.run(block["send_one"]("b"))
+    send.assert_called_once_with("a", fence=2)
+    send_async.assert_awaited_once_with("b", fence=3)
+
+
+def test_leader_election(fake):
+    with pytest.raises(KeyError):
+        run_block("Leader election", client=fake, reconcile=Mock(side_effect=KeyError))
+
+
+def test_once_per_tick(fake):
+    assert run_block("Once per tick", client=fake, remove_files_before=Mock())["result"]
+    assert not run_block("Once per tick", client=fake)["result"]
+
+
+def test_unit_tests():
+    block = run_block("Unit tests")
+    block["test_reports_a_lost_lock"]()
+    block["test_gives_up_if_another_program_holds_the_lock"]()
+
+
+def test_fastapi(fake):
+    from fastapi.testclient import TestClient
+
+    published = threading.Event()
+    close_account = AsyncMock(side_effect=["closed", leasehold.LockTimeout("TIMEOUT", "", 423)])
+    block = run_block(
+        "FastAPI",
+        publish_pending=AsyncMock(side_effect=lambda fence: published.set()),
+        close_account=close_account,
+    )
+    with TestClient(block["app"]) as http:
+        assert published.wait(TIMEOUT)
+        assert http.post("/accounts/7/close").json() == "closed"
+        assert http.post("/accounts/7/close").status_code == 409
+    assert not fake.election("outbox").status().held
+
+
+def test_django_commits_under_the_lock_and_rolls_back_after_a_loss(fake):
+    import django
+    from django.conf import settings
+    from django.core.handlers.base import BaseHandler
+    from django.db import connection, transaction
+
+    database = {"ENGINE": "django.db.backends.sqlite3", "NAME": ":memory:", "ATOMIC_REQUESTS": True}
+    settings.configure(DATABASES={"default": database})
+    django.setup()
+    held_at_commit = []
+
+    def close_account(account):
+        lock = fake.lock(f"account/{account}")
+        transaction.on_commit(lambda: held_at_commit.append(lock.status().held))
+        if account == "lost":
+            fake.lose(lock.name)
+        return {}
+
+    view = BaseHandler().make_view_atomic(run_block("Django", close_account=close_account)["close"])
+    assert view(None, "7").status_code == 200
+    with pytest.raises(leasehold.LockLost):
+        view(None, "lost")
+    assert held_at_commit == [True]
+    connection.close()
+
+
+def test_celery_beat(fake):
+    write_report = Mock()
+    app = run_block("Celery beat", write_report=write_report)["app"]
+    task = app.tasks[app.conf.beat_schedule["report"]["task"]]
+    for _ in range(3):
+        task.apply().get()
+    write_report.assert_called_once()
