@@ -1,4 +1,5 @@
 import java.io.IOException;
+import java.math.BigInteger;
 import java.net.URI;
 import java.net.URLEncoder;
 import java.net.http.HttpClient;
@@ -8,10 +9,13 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 
 /**
  * A lock, held by {@code leasehold sidecar}. Copy this file. Needs Java 17 or later.
+ * New programs should use the artifact {@code dev.leasehold:leasehold}: see README.md.
  * <pre>{@code
  * try (Leasehold held = new Leasehold("invoices", Duration.ofSeconds(30))) {
  *     while (held.valid() && invoices.hasNext()) send(invoices.next(), held.fence());
@@ -21,6 +25,7 @@ import java.util.concurrent.TimeUnit;
 public final class Leasehold implements AutoCloseable {
     /** Status 423: others held the lock during the whole wait. 410: it was lost. 503: no answer. */
     public static final class LeaseholdException extends RuntimeException {
+        private static final long serialVersionUID = 1L;
         public final int status;
 
         LeaseholdException(int status, String message) {
@@ -32,11 +37,17 @@ public final class Leasehold implements AutoCloseable {
     // Without the proxies of the environment, which cannot reach this machine's localhost.
     private static final HttpClient CLIENT = HttpClient.newBuilder()
             .version(HttpClient.Version.HTTP_1_1).proxy(HttpClient.Builder.NO_PROXY).build();
+    // The JDK's shared timer and common pool run application code, which can block them.
+    private static final ScheduledExecutorService TIMER =
+            Executors.newSingleThreadScheduledExecutor(Leasehold::daemon);
+    /** The longest wait that the sidecar accepts: almost 25 days. */
+    private static final Duration MAX_WAIT = Duration.ofMillis(Integer.MAX_VALUE);
     /** Completes when the lock is lost: {@code held.lost.thenRun(worker::interrupt)}. */
     public final CompletableFuture<Void> lost = new CompletableFuture<>();
-    private final Thread renewal = new Thread(this::renew, "leasehold");
+    private final Thread renewal = daemon(this::renew);
     private final String url;
-    private volatile long fence, until, untilWall;
+    private volatile BigInteger fence;
+    private volatile long until, untilWall;
     private volatile boolean closed;
 
     /**
@@ -44,6 +55,7 @@ public final class Leasehold implements AutoCloseable {
      * sidecar, such as {@code "mode=read"} or {@code "permits=4"}.
      */
     public Leasehold(String name, Duration wait, String... options) throws InterruptedException {
+        if (wait.compareTo(MAX_WAIT) > 0) wait = MAX_WAIT;
         String base = System.getenv().getOrDefault("LEASEHOLD_URL", "http://127.0.0.1:7117");
         String encoded = URLEncoder.encode(name, StandardCharsets.UTF_8).replace("+", "%20");
         String lock = base.replaceFirst("/+$", "") + "/locks/" + encoded;
@@ -55,19 +67,25 @@ public final class Leasehold implements AutoCloseable {
         url = lock + "/" + id;
         try {
             insist("POST", lock + query, wait);
-        } catch (LeaseholdException | InterruptedException e) {
+        } catch (RuntimeException | InterruptedException e) {
             closed = true;
             close(); // The sidecar may grant it all the same.
             throw e;
         }
-        renewal.setDaemon(true);
-        CompletableFuture.delayedExecutor(200, TimeUnit.MILLISECONDS, Runnable::run)
-                .execute(() -> { if (!closed) renewal.start(); }); // Most locks need no thread.
+        // Most locks need no thread.
+        TIMER.schedule(() -> { if (!closed) renewal.start(); }, 200, TimeUnit.MILLISECONDS);
     }
 
     /** Send it with each write, so that the receiver can refuse those of earlier holders. */
-    public long fence() {
+    public BigInteger exactFence() {
         return fence;
+    }
+
+    /** Returns {@link #exactFence} as a long, or throws an ArithmeticException if it is too large. */
+    public long fence() {
+        if (fence.bitLength() < Long.SIZE) return fence.longValue();
+        throw new ArithmeticException(
+                "the fencing token " + fence + " does not fit in a long: use exactFence()");
     }
 
     /** Whether this process has the lock, by the clock. After a pause, {@code lost} may be late. */
@@ -86,7 +104,7 @@ public final class Leasehold implements AutoCloseable {
         renewal.interrupt();
         boolean wasInterrupted = Thread.interrupted();
         try {
-            insist("DELETE", url, Duration.ofSeconds(fence == 0 ? 0 : 3));
+            insist("DELETE", url, Duration.ofSeconds(fence == null ? 0 : 3));
         } catch (LeaseholdException e) {
             // The sidecar releases a lock that nobody renews.
         } catch (InterruptedException e) {
@@ -99,8 +117,9 @@ public final class Leasehold implements AutoCloseable {
     private void renew() {
         while (valid()) {
             long left = Math.max(until - System.nanoTime(), 50_000_000);
-            // Also while a renewal hangs.
-            CompletableFuture.delayedExecutor(left, TimeUnit.NANOSECONDS).execute(this::valid);
+            // Also while a renewal hangs. The callbacks of `lost` must not run on the timer.
+            TIMER.schedule(() -> { if (!closed) daemon(this::valid).start(); },
+                    left, TimeUnit.NANOSECONDS);
             try {
                 TimeUnit.NANOSECONDS.sleep(left / 3);
                 ask("PUT", url, Duration.ofNanos(left / 3));
@@ -110,6 +129,12 @@ public final class Leasehold implements AutoCloseable {
                 return;
             }
         }
+    }
+
+    private static Thread daemon(Runnable task) {
+        Thread thread = new Thread(task, "leasehold");
+        thread.setDaemon(true);
+        return thread;
     }
 
     /** Repeats a request, at least once, if the sidecar does not answer, or is not ready. */
@@ -137,7 +162,7 @@ public final class Leasehold implements AutoCloseable {
                 throw new LeaseholdException(answer.statusCode(), answer.body().strip());
             }
             var headers = answer.headers(); // A release has none of these.
-            fence = headers.firstValueAsLong("Leasehold-Fence").orElse(fence);
+            fence = headers.firstValue("Leasehold-Fence").map(BigInteger::new).orElse(fence);
             double time = Double.parseDouble(headers.firstValue("Leasehold-Waited").orElse("0"));
             time += Double.parseDouble(headers.firstValue("Leasehold-Held-For").orElse("0"));
             until = sent + (long) (time * 1e9);
