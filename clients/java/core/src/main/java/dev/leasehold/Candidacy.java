@@ -1,0 +1,60 @@
+package dev.leasehold;
+
+import java.lang.System.Logger.Level;
+
+/** Takes part in an {@link Election} until it is closed. Its thread keeps the JVM running. */
+public final class Candidacy implements AutoCloseable {
+    private static final long CAMPAIGN_DELAY_MILLIS = 1_000;
+
+    private final Thread thread;
+    private volatile boolean closed;
+    private volatile Hold term;
+
+    private Candidacy(Election election, Action<Hold, ?> leader) {
+        thread = new Thread(() -> campaign(election, leader), "leasehold " + election);
+        thread.setDaemon(false);
+    }
+
+    static Candidacy start(Election election, Action<Hold, ?> leader) {
+        Candidacy candidacy = new Candidacy(election, leader);
+        candidacy.thread.start();
+        return candidacy;
+    }
+
+    /** Returns whether this candidate leads now. */
+    public boolean isLeader() {
+        Hold current = term;
+        return current != null && current.isValid();
+    }
+
+    /**
+     * Interrupts the callback, waits until it has returned, and resigns. If the calling thread is
+     * interrupted, the rest happens in the background.
+     */
+    @Override
+    public void close() {
+        closed = true;
+        thread.interrupt();
+        try {
+            if (Thread.currentThread() != thread) thread.join();
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    private void campaign(Election election, Action<Hold, ?> leader) {
+        for (boolean first = true; !closed; first = false) {
+            try {
+                if (!first) Thread.sleep(CAMPAIGN_DELAY_MILLIS);
+                election.lead(hold -> {
+                    term = hold;
+                    if (!closed) leader.run(hold);
+                });
+            } catch (InterruptedException e) {
+                // Only `closed` ends the campaign.
+            } catch (Exception e) {
+                if (!closed) Sidecar.LOG.log(Level.WARNING, "Campaigning again in " + election + " after a failure", e);
+            }
+        }
+    }
+}

@@ -1,0 +1,126 @@
+package dev.leasehold;
+
+import java.math.BigInteger;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.List;
+import java.util.concurrent.locks.Condition;
+import java.util.function.Supplier;
+
+/** The holders and waiters of one lock, election or job in the fake. {@link FakeSidecar} guards it. */
+final class FakeResource {
+    final Resource resource;
+    final Condition changed;
+    final List<FakeClaim> holders = new ArrayList<>();
+    final Deque<FakeClaim> queue = new ArrayDeque<>();
+
+    private final Clock clock;
+    private final Supplier<BigInteger> fences;
+    private long lockDelayEnd;
+    private long atLeastEnd;
+
+    private Instant tick;
+    private int tries;
+    private boolean lastTryFailed;
+    private boolean tickDue = true;
+
+    FakeResource(Resource resource, Condition changed, Clock clock, Supplier<BigInteger> fences) {
+        this.resource = resource;
+        this.changed = changed;
+        this.clock = clock;
+        this.fences = fences;
+        lockDelayEnd = clock.nanoTime();
+        atLeastEnd = lockDelayEnd;
+    }
+
+    /** Expires holders, and grants the lock to the waiters whose turn it is. */
+    void reconcile() {
+        long now = clock.nanoTime();
+        for (FakeClaim holder : List.copyOf(holders)) {
+            if (holder.untilAtMost(now) <= 0) {
+                end(holder, "EXPIRED", "was held for as long as atMost allows", true);
+            } else if (holder.untilRenewalTimeout(now) <= 0) {
+                lose(holder, "EXPIRED", "was not renewed in time");
+            }
+        }
+        while (!queue.isEmpty() && canGrant(queue.peek(), now)) grant(queue.remove(), now);
+    }
+
+    /** Waits for a change, for an expiry, or for this many nanoseconds. */
+    void await(long maxNanos) throws InterruptedException {
+        long now = clock.nanoTime();
+        long nanos = lockDelayEnd - now > 0 ? Math.min(maxNanos, lockDelayEnd - now) : maxNanos;
+        for (FakeClaim holder : holders) nanos = Math.min(nanos, holder.untilExpiry(now));
+        changed.awaitNanos(nanos);
+        reconcile();
+    }
+
+    /** Ends a hold as if its process had died. */
+    void lose(FakeClaim holder, String code, String reason) {
+        long end = clock.nanoTime() + holder.nanos("lockDelay", Duration.ZERO);
+        if (end - lockDelayEnd > 0) lockDelayEnd = end;
+        end(holder, code, reason, true);
+    }
+
+    void end(FakeClaim claim, String code, String reason, boolean failed) {
+        if (claim.end != null) return;
+        claim.end = FakeSidecar.error(410, code, resource + " " + reason + "; stop the work that it protects");
+        claim.notifyHold();
+        if (holders.remove(claim)) lastTryFailed = failed;
+        queue.remove(claim);
+        changed.signalAll();
+    }
+
+    void requestRelease(String reason) {
+        for (FakeClaim holder : holders) {
+            holder.releaseRequest = "somebody asks for " + resource + ": " + reason;
+            holder.notifyHold();
+        }
+        changed.signalAll();
+    }
+
+    void nextTick() {
+        tickDue = true;
+    }
+
+    boolean permitsDisagree(FakeClaim claim) {
+        return !holders.isEmpty() && holders.get(0).permits() != claim.permits();
+    }
+
+    private boolean canGrant(FakeClaim claim, long now) {
+        if (resource.kind() == Resource.Kind.JOB) {
+            int retries = Integer.parseInt(claim.parameters.getOrDefault("retries", "0"));
+            return holders.isEmpty() && (tickDue || lastTryFailed && tries <= retries);
+        }
+        if (lockDelayEnd - now > 0) return false;
+        if (claim.parameters.containsKey("atLeast") && atLeastEnd - now > 0) return false;
+        if (claim.isReader()) return holders.stream().allMatch(FakeClaim::isReader);
+        return holders.size() < Math.max(1, claim.permits());
+    }
+
+    private void grant(FakeClaim claim, long now) {
+        claim.fence = fences.get();
+        claim.since = Instant.ofEpochMilli(clock.wallMillis());
+        claim.grantedAt = now;
+        claim.renewedAt = now;
+        if (claim.parameters.containsKey("atLeast")) atLeastEnd = now + claim.nanos("atLeast", Duration.ZERO);
+        if (resource.kind() == Resource.Kind.JOB) startRun(claim);
+        holders.add(claim);
+        changed.signalAll();
+    }
+
+    private void startRun(FakeClaim claim) {
+        if (tickDue) {
+            // The ticks of a cron job are a minute apart here.
+            long every = Duration.ofNanos(claim.nanos("every", Duration.ofMinutes(1))).toMillis();
+            tick = tick == null ? Instant.ofEpochMilli(clock.wallMillis() / every * every) : tick.plusMillis(every);
+            tickDue = false;
+            tries = 0;
+        }
+        claim.tick = tick;
+        claim.tryNumber = ++tries;
+    }
+}

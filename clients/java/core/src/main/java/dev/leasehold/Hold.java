@@ -1,0 +1,218 @@
+package dev.leasehold;
+
+import java.math.BigInteger;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
+
+/**
+ * A lock, a leadership or the run of a job that this process holds. It is renewed in the background
+ * until it is closed or lost. Any thread may close it.
+ */
+public class Hold implements AutoCloseable {
+    /** Most holds are shorter than this, and so need no thread. */
+    private static final Duration RENEWAL_START_DELAY = Duration.ofMillis(100);
+    /** Timers stop while the machine sleeps, so the clock is read at least this often. */
+    private static final Duration MAX_CHECK_INTERVAL = Duration.ofSeconds(1);
+    private static final Duration MIN_RENEWAL_INTERVAL = Duration.ofMillis(50);
+    private static final Duration RELEASE_RETRY_PERIOD = Duration.ofSeconds(3);
+
+    private final Sidecar sidecar;
+    private final Resource resource;
+    private final String id;
+    private final BigInteger fence;
+    private final Signal<LockLostException> loss = new Signal<>();
+    private final Signal<String> releaseRequest = new Signal<>();
+
+    // Nothing blocks while it holds this monitor, so it does not pin virtual threads.
+    private final Object monitor = new Object();
+    private Grant grant;
+    private boolean closed;
+    private RuntimeException renewalError;
+    private Future<?> timer;
+    private Runnable onEnd;
+
+    Hold(Sidecar sidecar, Resource resource, String id, Grant grant) {
+        this.sidecar = sidecar;
+        this.resource = resource;
+        this.id = id;
+        this.grant = grant;
+        this.fence = grant.fence();
+    }
+
+    /** Returns the name of the lock, election or job. */
+    public final String name() {
+        return resource.name();
+    }
+
+    /**
+     * Returns the fencing token, which grows with every holder. Send it with each write, so that
+     * the receiver can reject the writes of earlier holders.
+     */
+    public final BigInteger fence() {
+        return fence;
+    }
+
+    /**
+     * Returns the fencing token as a long.
+     *
+     * @throws ArithmeticException if it does not fit, as on clusters whose tokens have 24 digits
+     */
+    public final long fenceAsLong() {
+        if (fence.bitLength() < Long.SIZE) return fence.longValue();
+        throw new ArithmeticException("the fencing token " + fence + " does not fit in a long: use fence()");
+    }
+
+    /**
+     * Returns whether this process still has the hold. It reads the clock, so it is correct even
+     * right after a pause of the process. Once false, it stays false.
+     */
+    public final boolean isValid() {
+        return !remaining().isZero();
+    }
+
+    /**
+     * Returns a new future that completes when the hold is lost, and never after a normal release.
+     * Its callbacks may block.
+     */
+    public final CompletableFuture<LockLostException> whenLost() {
+        return loss.subscribe();
+    }
+
+    /** Returns why somebody asks this holder to release, if anybody does. The holder decides. */
+    public final Optional<String> releaseRequest() {
+        return releaseRequest.value();
+    }
+
+    /** Returns a new future that completes with the first {@link #releaseRequest}. */
+    public final CompletableFuture<String> whenReleaseRequested() {
+        return releaseRequest.subscribe();
+    }
+
+    /**
+     * Releases the hold, even on an interrupted thread. Further calls do nothing. If the sidecar is
+     * unreachable for 3 seconds, a warning is logged and the hold expires there.
+     *
+     * @throws LockLostException if the hold was lost before
+     */
+    @Override
+    public final void close() {
+        close(null);
+    }
+
+    @Override
+    public String toString() {
+        return resource + " with fence " + fence;
+    }
+
+    /** Like {@link #close()}. The run of a job is recorded as failed unless {@code failure} is null. */
+    final void close(String failure) {
+        synchronized (monitor) {
+            if (closed) return;
+            remaining(); // Records a loss that the timer has not seen yet.
+            closed = true;
+            end();
+        }
+        LockLostException lost = loss.value().orElse(null);
+        if (lost == null) {
+            sidecar.release(resource, id, failure, RELEASE_RETRY_PERIOD);
+            return;
+        }
+        sidecar.release(resource, id, lost.getMessage(), Duration.ZERO);
+        // A new exception has the caller's stack, and cannot suppress itself if the caller has thrown `lost`.
+        throw new LockLostException(lost.code(), lost.getMessage(), lost.getCause());
+    }
+
+    /** Starts the renewals. {@code onEnd} must not block; it runs when the hold is closed or lost. */
+    final void start(Runnable onEnd) {
+        synchronized (monitor) {
+            this.onEnd = onEnd;
+            if (grant.releaseRequest() != null) releaseRequest.fire(grant.releaseRequest());
+            Duration delay = Durations.min(RENEWAL_START_DELAY, grant.remaining(sidecar.clock).dividedBy(3));
+            timer = Threads.schedule(delay, () -> {
+                checkExpiry();
+                if (isValid()) Threads.WORKERS.execute(this::keepAlive);
+            });
+        }
+        sidecar.transport.register(id, this);
+    }
+
+    final void lose(LockLostException reason) {
+        synchronized (monitor) {
+            if (closed) return;
+            loss.fire(reason);
+            end();
+        }
+    }
+
+    final void requestRelease(String reason) {
+        releaseRequest.fire(reason);
+    }
+
+    private void end() {
+        timer.cancel(false);
+        onEnd.run();
+    }
+
+    /** Returns the remaining validity, or zero. Records the loss if the validity has run out. */
+    private Duration remaining() {
+        synchronized (monitor) {
+            if (closed || loss.value().isPresent()) return Duration.ZERO;
+            Duration remaining = grant.remaining(sidecar.clock);
+            if (remaining.isZero()) {
+                String message = resource + " was not renewed in time or has reached atMost, so others can get it;"
+                        + " stop the work that it protects";
+                lose(new LockLostException("EXPIRED", message, renewalError));
+            }
+            return remaining;
+        }
+    }
+
+    /** Runs on the timer, so the loss is reported on time even while a renewal hangs. */
+    private void checkExpiry() {
+        synchronized (monitor) {
+            Duration remaining = remaining();
+            if (remaining.isZero()) return;
+            timer = Threads.schedule(Durations.min(remaining, MAX_CHECK_INTERVAL), this::checkExpiry);
+        }
+    }
+
+    /** Renews after each third of the validity, and long-polls for a loss or a release request in between. */
+    private void keepAlive() {
+        boolean retrying = false;
+        while (isValid()) {
+            try {
+                Duration interval = fractionOfValidity(3);
+                if (retrying) Thread.sleep(Durations.min(interval, Sidecar.RETRY_DELAY).toMillis());
+                else update(sidecar.watch(resource, id, interval, interval.plus(fractionOfValidity(6))));
+                if (isValid()) update(sidecar.renew(resource, id, fractionOfValidity(2)));
+                retrying = false;
+            } catch (LockLostException e) {
+                lose(e);
+            } catch (RuntimeException e) {
+                synchronized (monitor) {
+                    renewalError = e;
+                }
+                retrying = true;
+            } catch (InterruptedException e) {
+                // Only a foreign thread can have done this, and the holder still relies on renewals.
+                retrying = true;
+            }
+        }
+    }
+
+    private Duration fractionOfValidity(int divisor) {
+        return Durations.max(MIN_RENEWAL_INTERVAL, remaining().dividedBy(divisor));
+    }
+
+    private void update(Grant renewed) {
+        synchronized (monitor) {
+            // A response that arrives after the end of the validity must not revive the hold.
+            if (!isValid()) return;
+            grant = renewed;
+            renewalError = null;
+            if (renewed.releaseRequest() != null) releaseRequest.fire(renewed.releaseRequest());
+        }
+    }
+}

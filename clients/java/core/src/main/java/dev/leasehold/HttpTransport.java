@@ -1,0 +1,90 @@
+package dev.leasehold;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.io.IOException;
+import java.net.URI;
+import java.net.URLEncoder;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.net.http.HttpTimeoutException;
+import java.time.Duration;
+import java.util.StringJoiner;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
+
+/** The HTTP API of docs/openapi.json. */
+final class HttpTransport implements Transport {
+    // A proxy cannot reach this Pod's localhost.
+    private static final HttpClient CLIENT = HttpClient.newBuilder()
+            .version(HttpClient.Version.HTTP_1_1)
+            .proxy(HttpClient.Builder.NO_PROXY)
+            .build();
+
+    private final String baseUrl;
+
+    HttpTransport(String baseUrl) {
+        this.baseUrl = baseUrl;
+    }
+
+    @Override
+    public Response send(Request request) throws IOException, InterruptedException {
+        HttpRequest httpRequest = HttpRequest.newBuilder(uri(request))
+                .method(method(request.operation()), HttpRequest.BodyPublishers.noBody())
+                .timeout(request.timeout())
+                .build();
+        // sendAsync would complete on the common pool, which application code can occupy.
+        HttpResponse<String> response = CLIENT.send(httpRequest, info -> bodyWithin(request.timeout()));
+        try {
+            return new Response(response.statusCode(), Json.parseObject(response.body()));
+        } catch (IllegalArgumentException e) {
+            throw new IOException("the response with status " + response.statusCode() + " is not JSON", e);
+        }
+    }
+
+    @Override
+    public String toString() {
+        return baseUrl;
+    }
+
+    /** The timeout of an HttpRequest ends with the headers, so the body needs its own. */
+    private static HttpResponse.BodySubscriber<String> bodyWithin(Duration timeout) {
+        HttpResponse.BodySubscriber<String> subscriber = HttpResponse.BodySubscribers.ofString(UTF_8);
+        CompletableFuture<String> body = subscriber.getBody().toCompletableFuture();
+        Future<?> timer =
+                Threads.schedule(timeout, () -> subscriber.onError(new HttpTimeoutException("response timed out")));
+        body.whenComplete((text, error) -> timer.cancel(false));
+        return subscriber;
+    }
+
+    private static String method(Operation operation) {
+        return switch (operation) {
+            case ACQUIRE, REQUEST_RELEASE -> "POST";
+            case RENEW -> "PUT";
+            case WATCH, STATUS -> "GET";
+            case RELEASE -> "DELETE";
+        };
+    }
+
+    private URI uri(Request request) {
+        Resource resource = request.resource();
+        StringBuilder url = new StringBuilder(baseUrl);
+        if (resource.server() != null) url.append("/servers/").append(encode(resource.server()));
+        url.append(switch (resource.kind()) {
+            case LOCK -> request.operation() == Operation.REQUEST_RELEASE ? "/release-requests/" : "/locks/";
+            case ELECTION -> "/elections/";
+            case JOB -> "/jobs/";
+        });
+        url.append(encode(resource.name()));
+        StringJoiner query = new StringJoiner("&", "?", "").setEmptyValue("");
+        if (request.operation() == Operation.ACQUIRE) query.add("id=" + request.id());
+        else if (request.id() != null) url.append('/').append(request.id());
+        request.parameters().forEach((name, value) -> query.add(name + "=" + encode(value)));
+        return URI.create(url.append(query).toString());
+    }
+
+    private static String encode(String text) {
+        return URLEncoder.encode(text, UTF_8).replace("+", "%20");
+    }
+}

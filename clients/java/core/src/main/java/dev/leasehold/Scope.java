@@ -1,0 +1,53 @@
+package dev.leasehold;
+
+/** Runs work on the calling thread, interrupts it if its hold is lost, and then releases the hold. */
+final class Scope {
+    /** The sidecar stores no more of the error of a job. */
+    private static final int MAX_FAILURE_LENGTH = 512;
+
+    private final Thread thread = Thread.currentThread();
+    private final Hold hold;
+    private boolean ended;
+    private boolean interrupted;
+
+    Scope(Hold hold) {
+        this.hold = hold;
+        hold.whenLost().thenRun(this::interrupt);
+    }
+
+    /** Interrupts the work, but never what the thread does after it. */
+    synchronized void interrupt() {
+        if (ended || interrupted) return;
+        interrupted = true;
+        thread.interrupt();
+    }
+
+    /** Returns null if the work has stopped at an interrupt of this scope that was not for a loss. */
+    <T, E extends Exception> T call(Task<T, E> task) throws E, InterruptedException {
+        T result;
+        try {
+            result = task.call(hold);
+        } catch (Throwable error) {
+            String failure = error.toString();
+            boolean stoppedByScope = end() && error instanceof InterruptedException;
+            try {
+                hold.close(failure.substring(0, Math.min(failure.length(), MAX_FAILURE_LENGTH)));
+            } catch (LockLostException lost) {
+                if (stoppedByScope) throw lost;
+                error.addSuppressed(lost);
+            }
+            if (stoppedByScope) return null;
+            throw error;
+        }
+        end();
+        hold.close();
+        return result;
+    }
+
+    /** Clears the interrupt of this scope, and returns whether there was one. */
+    private synchronized boolean end() {
+        ended = true;
+        if (interrupted) Thread.interrupted();
+        return interrupted;
+    }
+}

@@ -1,0 +1,42 @@
+package dev.leasehold;
+
+import java.time.Duration;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.ThreadFactory;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * The library's own platform threads, which end when idle. Application code can occupy the JDK's
+ * shared timer, the common pool and the carriers of virtual threads, so renewals use none of them.
+ */
+final class Threads {
+    /** Unbounded, so that a blocked request or callback delays no other one. */
+    static final Executor WORKERS = Executors.newCachedThreadPool(daemons("leasehold-worker"));
+
+    private static final ScheduledThreadPoolExecutor TIMER =
+            new ScheduledThreadPoolExecutor(1, daemons("leasehold-timer"));
+
+    static {
+        TIMER.setRemoveOnCancelPolicy(true);
+        TIMER.setKeepAliveTime(1, TimeUnit.MINUTES);
+        TIMER.allowCoreThreadTimeOut(true);
+    }
+
+    private Threads() {}
+
+    /** Runs a task on the timer thread. The task must neither block nor call application code. */
+    static Future<?> schedule(Duration delay, Runnable task) {
+        return TIMER.schedule(task, delay.toNanos(), TimeUnit.NANOSECONDS);
+    }
+
+    private static ThreadFactory daemons(String name) {
+        return task -> {
+            Thread thread = new Thread(null, task, name, 0, false);
+            thread.setDaemon(true);
+            return thread;
+        };
+    }
+}

@@ -1,0 +1,23 @@
+package dev.leasehold;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Map;
+
+/** Carries requests to a sidecar. {@code toString} names the sidecar in error messages. */
+interface Transport {
+    enum Operation { ACQUIRE, RENEW, WATCH, RELEASE, STATUS, REQUEST_RELEASE }
+
+    /** {@code id} is null for STATUS and REQUEST_RELEASE. */
+    record Request(
+            Operation operation, Resource resource, String id, Map<String, String> parameters, Duration timeout) {}
+
+    /** The body has the types that {@link Json} returns. */
+    record Response(int status, Map<String, Object> body) {}
+
+    /** After an IOException, it is unknown whether the sidecar has carried out the request. */
+    Response send(Request request) throws IOException, InterruptedException;
+
+    /** Announces a new hold, so that the fake can notify it before a test's next statement. */
+    default void register(String id, Hold hold) {}
+}

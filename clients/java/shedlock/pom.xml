@@ -1,0 +1,32 @@
+<?xml version="1.0" encoding="UTF-8"?>
+<project xmlns="http://maven.apache.org/POM/4.0.0">
+  <modelVersion>4.0.0</modelVersion>
+
+  <parent>
+    <groupId>dev.leasehold</groupId>
+    <artifactId>leasehold-parent</artifactId>
+    <version>0.2.0</version>
+  </parent>
+
+  <artifactId>leasehold-shedlock</artifactId>
+  <description>A ShedLock LockProvider for the leasehold sidecar</description>
+
+  <properties>
+    <module.name>dev.leasehold.shedlock</module.name>
+  </properties>
+
+  <dependencies>
+    <dependency>
+      <groupId>dev.leasehold</groupId>
+      <artifactId>leasehold</artifactId>
+      <version>${project.version}</version>
+    </dependency>
+    <!-- The application chooses the version, through shedlock-spring or shedlock-core. -->
+    <dependency>
+      <groupId>net.javacrumbs.shedlock</groupId>
+      <artifactId>shedlock-core</artifactId>
+      <version>6.10.0</version>
+      <scope>provided</scope>
+    </dependency>
+  </dependencies>
+</project>

@@ -1,0 +1,95 @@
+package dev.leasehold.shedlock;
+
+import dev.leasehold.AlreadyHeldException;
+import dev.leasehold.Hold;
+import dev.leasehold.LeaseholdClient;
+import dev.leasehold.LeaseholdException;
+import java.time.Duration;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
+import net.javacrumbs.shedlock.core.ClockProvider;
+import net.javacrumbs.shedlock.core.ExtensibleLockProvider;
+import net.javacrumbs.shedlock.core.LockConfiguration;
+import net.javacrumbs.shedlock.core.SimpleLock;
+import net.javacrumbs.shedlock.support.LockException;
+
+/**
+ * Keeps the locks of {@code @SchedulerLock} in leasehold.
+ *
+ * <p>{@code lockAtLeastFor} is stored in the cluster, so it outlasts the Pod. The lock of a crashed
+ * process is free after about 30 seconds, even if {@code lockAtMostFor} is longer. For the same
+ * reason a task can lose its lock early: the thread that took the lock is then interrupted.
+ */
+public final class LeaseholdLockProvider implements ExtensibleLockProvider {
+    private static final Duration MIN_RENEWAL_TIMEOUT = Duration.ofSeconds(1);
+    private static final Duration MAX_RENEWAL_TIMEOUT = Duration.ofSeconds(30);
+
+    private record Owner(Thread thread, String name) {}
+
+    private final LeaseholdClient client;
+    private final Scheduler scheduler;
+    private final Map<Owner, Hold> holds = new ConcurrentHashMap<>();
+
+    /** Creates a provider whose locks are the client's locks of the same names. */
+    public LeaseholdLockProvider(LeaseholdClient client) {
+        this(client, Scheduler.system());
+    }
+
+    LeaseholdLockProvider(LeaseholdClient client, Scheduler scheduler) {
+        this.client = Objects.requireNonNull(client, "client");
+        this.scheduler = scheduler;
+    }
+
+    /**
+     * Takes the lock unless it is held, or the {@code lockAtLeastFor} of its last holder has not passed.
+     *
+     * @throws LockException if the sidecar is unavailable or the thread is interrupted
+     */
+    @Override
+    public Optional<SimpleLock> lock(LockConfiguration configuration) {
+        Duration atLeast = remainingAtLeast(configuration);
+        return tryAcquire(configuration, atLeast).map(hold -> {
+            Owner owner = new Owner(Thread.currentThread(), configuration.getName());
+            holds.put(owner, hold);
+            return new TaskLock(hold, scheduler, atLeast, () -> holds.remove(owner, hold)).start(configuration);
+        });
+    }
+
+    /**
+     * Returns the hold of the task that runs on this thread under this name, for its fencing token
+     * and validity. Leave its release to ShedLock.
+     */
+    public Optional<Hold> currentHold(String name) {
+        return Optional.ofNullable(holds.get(new Owner(Thread.currentThread(), name)));
+    }
+
+    static Duration remainingAtLeast(LockConfiguration configuration) {
+        Duration remaining = Duration.between(ClockProvider.now(), configuration.getLockAtLeastUntil());
+        return clamp(remaining, Duration.ZERO, configuration.getLockAtLeastFor());
+    }
+
+    private Optional<Hold> tryAcquire(LockConfiguration configuration, Duration atLeast) {
+        // TaskLock enforces lockAtMostFor, because the sidecar's atMost cannot be extended.
+        Duration renewalTimeout = clamp(configuration.getLockAtMostFor(), MIN_RENEWAL_TIMEOUT, MAX_RENEWAL_TIMEOUT);
+        try {
+            return client.lock(configuration.getName())
+                    .withAtLeast(atLeast)
+                    .withRenewalTimeout(renewalTimeout)
+                    .tryAcquire();
+        } catch (AlreadyHeldException e) {
+            return Optional.empty();
+        } catch (LeaseholdException e) {
+            throw new LockException("Cannot lock " + configuration.getName() + ": " + e.getMessage(), e);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new LockException("Interrupted while locking " + configuration.getName(), e);
+        }
+    }
+
+    private static Duration clamp(Duration value, Duration min, Duration max) {
+        if (value.compareTo(min) < 0) return min;
+        return value.compareTo(max) > 0 ? max : value;
+    }
+}

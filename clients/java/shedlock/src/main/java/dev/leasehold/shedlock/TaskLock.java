@@ -1,0 +1,143 @@
+package dev.leasehold.shedlock;
+
+import dev.leasehold.Hold;
+import dev.leasehold.LockLostException;
+import java.lang.System.Logger.Level;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.Future;
+import java.util.concurrent.locks.ReentrantLock;
+import net.javacrumbs.shedlock.core.AbstractSimpleLock;
+import net.javacrumbs.shedlock.core.LockConfiguration;
+import net.javacrumbs.shedlock.core.SimpleLock;
+
+/** The hold of one run of a task, through all of its extensions. Deadlines are on the scheduler's clock. */
+final class TaskLock {
+    private static final System.Logger LOG = System.getLogger("dev.leasehold.shedlock");
+    /** Longer durations count as this, so that no deadline overflows. */
+    private static final Duration MAX_DURATION = Duration.ofDays(100 * 365);
+
+    private final Hold hold;
+    private final Scheduler scheduler;
+    private final Runnable onUnlock;
+    private final Thread thread = Thread.currentThread();
+    /** The end of the lockAtLeastFor that the cluster has stored. */
+    private final Duration storedAtLeastEnd;
+
+    // Not a monitor: the release blocks, which would pin a virtual thread.
+    private final ReentrantLock mutex = new ReentrantLock();
+    private Duration atMostEnd;
+    private Duration atLeastEnd;
+    private Future<?> timer;
+    private boolean unlocked;
+    private boolean interrupted;
+
+    TaskLock(Hold hold, Scheduler scheduler, Duration storedAtLeast, Runnable onUnlock) {
+        this.hold = hold;
+        this.scheduler = scheduler;
+        this.onUnlock = onUnlock;
+        storedAtLeastEnd = deadline(storedAtLeast);
+        atLeastEnd = storedAtLeastEnd;
+    }
+
+    SimpleLock start(LockConfiguration configuration) {
+        locked(() -> expireAfter(configuration.getLockAtMostFor()));
+        hold.whenLost().thenAccept(loss -> locked(() -> interruptTask(loss)));
+        return new Handle(configuration);
+    }
+
+    private Optional<SimpleLock> extend(LockConfiguration configuration) {
+        mutex.lock();
+        try {
+            expireIfDue();
+            if (!hold.isValid()) {
+                // No unlock follows a failed extension.
+                Optional.ofNullable(hold.whenLost().getNow(null)).ifPresent(this::interruptTask);
+                finish();
+                return Optional.empty();
+            }
+            timer.cancel(false);
+            expireAfter(configuration.getLockAtMostFor());
+            atLeastEnd = deadline(LeaseholdLockProvider.remainingAtLeast(configuration));
+            return Optional.of(new Handle(configuration));
+        } finally {
+            mutex.unlock();
+        }
+    }
+
+    private void unlock() {
+        if (interrupted && Thread.currentThread() == thread) Thread.interrupted();
+        finish();
+    }
+
+    private void finish() {
+        unlocked = true;
+        onUnlock.run();
+        timer.cancel(false);
+        Duration remaining = atLeastEnd.minus(scheduler.now());
+        // The sidecar stores atLeast only at the acquisition. A later end needs the hold itself.
+        if (atLeastEnd.compareTo(storedAtLeastEnd) > 0 && remaining.compareTo(Duration.ZERO) > 0) {
+            scheduler.schedule(remaining, this::release);
+        } else {
+            release();
+        }
+    }
+
+    private void expireAfter(Duration atMost) {
+        atMostEnd = deadline(atMost);
+        timer = scheduler.schedule(atMost, () -> locked(this::expireIfDue));
+    }
+
+    /** As with every provider, the task goes on after lockAtMostFor. */
+    private void expireIfDue() {
+        if (unlocked || scheduler.now().compareTo(atMostEnd) < 0 || !hold.isValid()) return;
+        LOG.log(Level.WARNING, "Releasing lock " + hold.name() + " after lockAtMostFor, although its task still runs");
+        release();
+    }
+
+    private void interruptTask(LockLostException loss) {
+        if (unlocked || scheduler.now().compareTo(atMostEnd) >= 0) return;
+        LOG.log(Level.WARNING, "Interrupting the task of lock " + hold.name() + ": " + loss.getMessage());
+        interrupted = true;
+        thread.interrupt();
+    }
+
+    private void release() {
+        try {
+            hold.close();
+        } catch (LockLostException e) {
+            // ShedLock unlocks in a finally block, where an exception would replace the task's own.
+            LOG.log(Level.WARNING, "Lock " + hold.name() + " was lost before its release", e);
+        }
+    }
+
+    private Duration deadline(Duration delay) {
+        return scheduler.now().plus(delay.compareTo(MAX_DURATION) < 0 ? delay : MAX_DURATION);
+    }
+
+    private void locked(Runnable action) {
+        mutex.lock();
+        try {
+            action.run();
+        } finally {
+            mutex.unlock();
+        }
+    }
+
+    /** ShedLock invalidates a SimpleLock when it is extended, so each extension gets a new one. */
+    private final class Handle extends AbstractSimpleLock {
+        Handle(LockConfiguration configuration) {
+            super(configuration);
+        }
+
+        @Override
+        protected void doUnlock() {
+            locked(TaskLock.this::unlock);
+        }
+
+        @Override
+        protected Optional<SimpleLock> doExtend(LockConfiguration configuration) {
+            return TaskLock.this.extend(configuration);
+        }
+    }
+}
