@@ -31,8 +31,6 @@ final class Acquirer {
                 : new Hold(sidecar, resource, id, grant);
         holds.put(owner, hold);
         hold.start(() -> holds.remove(owner, hold));
-        // Throws the loss, so that no work starts under a hold that has already ended.
-        if (!hold.isValid()) hold.close();
         return hold;
     }
 }

@@ -43,8 +43,9 @@ final class Sidecar {
                 try {
                     Grant grant = grant(acquireRequest(resource, id, options, wait, start));
                     // After a pause of this process, another request tells whether the grant still holds.
+                    if (grant.remaining(clock).isZero()) grant = renew(resource, id, WAIT_MARGIN);
                     if (grant.remaining(clock).isZero()) {
-                        grant = renew(resource, id, WAIT_MARGIN);
+                        throw new LockLostException("EXPIRED", resource + " expired before it could be used", null);
                     }
                     mayBeGranted = false;
                     return grant;

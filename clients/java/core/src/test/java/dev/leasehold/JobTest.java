@@ -1,0 +1,62 @@
+package dev.leasehold;
+
+import static dev.leasehold.Fixture.LONG;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.leasehold.Transport.Operation;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.ZoneOffset;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+
+class JobTest {
+    private final Fixture fixture = new Fixture();
+    private final Job job = fixture.client.job("j", Duration.ofHours(1), LONG);
+    private final List<JobRun> runs = new ArrayList<>();
+
+    @Test
+    void eachTickRunsOnce() throws Exception {
+        assertTrue(job.tryRun(runs::add));
+        assertFalse(job.tryRun(runs::add));
+        fixture.sidecar.nextTick("j");
+        assertTrue(job.tryRun(runs::add));
+        assertEquals(Duration.ofHours(1), Duration.between(runs.get(0).tick(), runs.get(1).tick()));
+    }
+
+    @Test
+    void aFailedRunIsRecordedAndRepeatedOnlyWithRetries() throws Exception {
+        assertThrows(IOException.class, () -> job.tryRun(run -> { throw new IOException("disk full"); }));
+        assertEquals(
+                Map.of("outcome", "failed", "error", "java.io.IOException: disk full"),
+                fixture.requests(Operation.RELEASE).get(0).parameters());
+        assertFalse(job.tryRun(runs::add));
+        assertTrue(job.withRetries(1).tryRun(runs::add));
+        assertEquals(2, runs.get(0).tryNumber());
+    }
+
+    @Test
+    void aCancelledRunIsNotRecordedAsDone() {
+        fixture.intercept.put(Operation.ACQUIRE, request -> { throw new InterruptedException(); });
+        assertThrows(InterruptedException.class, () -> job.tryRun(runs::add));
+        assertEquals("failed", fixture.requests(Operation.RELEASE).get(0).parameters().get("outcome"));
+    }
+
+    @Test
+    void aLockTimeoutInsideTheActionIsNotMistakenForASkippedTick() throws Exception {
+        Hold rival = fixture.rival.lock("x").acquire();
+        assertThrows(LockTimeoutException.class, () -> job.tryRun(run -> fixture.client.lock("x").acquire(Duration.ZERO)));
+        rival.close();
+    }
+
+    @Test
+    void utcIsSentByItsIanaName() throws Exception {
+        fixture.client.job("j", "0 3 * * *", ZoneOffset.UTC, LONG).tryRun(runs::add);
+        assertEquals("UTC", fixture.requests(Operation.ACQUIRE).get(0).parameters().get("timeZone"));
+    }
+}

@@ -1,0 +1,95 @@
+package dev.leasehold;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import com.sun.net.httpserver.HttpExchange;
+import java.io.File;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Stream;
+import javax.tools.ToolProvider;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Runs the programs in src/test/programs, each in a JVM whose shared threads it can occupy. */
+class ProgramsTest {
+    private static final String JAVA_HOME = System.getProperty("java.home");
+
+    @TempDir
+    private static Path classes;
+
+    @BeforeAll
+    static void compile() throws IOException {
+        Stream<String> options = Stream.of("-Xlint:all", "-Werror", "-cp", "target/classes", "-d", classes.toString());
+        try (Stream<Path> programs = Files.list(Path.of("src/test/programs"))) {
+            Stream<String> sources = Stream.concat(programs.map(Path::toString), Stream.of("../Leasehold.java"));
+            String[] arguments = Stream.concat(options, sources).toArray(String[]::new);
+            assertEquals(0, ToolProvider.getSystemJavaCompiler().run(null, null, null, arguments));
+        }
+    }
+
+    @Test
+    void renewalsAndLossesDoNotNeedTheSharedThreadsOfTheJdk() throws Exception {
+        try (StubServer server = new StubServer(ProgramsTest::loseAtRenewal)) {
+            assertEquals(List.of("LOST"), run(JAVA_HOME, server, "BusyThreads"));
+        }
+    }
+
+    @Test
+    void virtualThreadsShareALockOnOneCarrierAndCannotStarveRenewals() throws Exception {
+        String javaHome = Runtime.version().feature() >= 21 ? JAVA_HOME : System.getenv("JAVA_21_HOME");
+        assumeTrue(javaHome != null, "set JAVA_21_HOME to a JVM 21 or later");
+        try (StubServer server = new StubServer(ProgramsTest::loseAtRenewal)) {
+            assertEquals(List.of("100 increments", "LOST"), run(javaHome, server, "VirtualThreads"));
+        }
+    }
+
+    @Test
+    void theSingleFileClassHandlesLargeTokensLongWaitsAndBusyThreads() throws Exception {
+        try (StubServer server = new StubServer(exchange -> {
+            boolean expires = exchange.getRequestURI().getPath().startsWith("/locks/expires");
+            if (exchange.getRequestMethod().equals("PUT")) StubServer.respond(exchange, 503, "");
+            else StubServer.grant(exchange, expires ? 0.5 : 600);
+        })) {
+            assertEquals(List.of(StubServer.FENCE, "too large", "lost"), run(JAVA_HOME, server, "SingleFile"));
+            assertEquals(
+                    List.of("POST /locks/large?id=ID&wait=2147483647ms", "DELETE /locks/large/ID"),
+                    server.requests.subList(0, 2));
+        }
+    }
+
+    /** Only a renewal can report this loss: the hold itself is valid for longer than any test. */
+    private static void loseAtRenewal(HttpExchange exchange) throws IOException {
+        if (exchange.getRequestMethod().equals("PUT")) StubServer.respond(exchange, 410, "{\"code\":\"LOST\"}");
+        else StubServer.grant(exchange, 600);
+    }
+
+    private static List<String> run(String javaHome, StubServer server, String program) throws Exception {
+        Path output = classes.resolve(program + ".out");
+        Path errors = classes.resolve(program + ".err");
+        ProcessBuilder builder = new ProcessBuilder(
+                        Path.of(javaHome, "bin", "java").toString(),
+                        "-XX:TieredStopAtLevel=1",
+                        "-Djava.util.concurrent.ForkJoinPool.common.parallelism=2",
+                        "-Djdk.virtualThreadScheduler.parallelism=1",
+                        "-Djdk.virtualThreadScheduler.maxPoolSize=1",
+                        "-cp",
+                        classes + File.pathSeparator + "target/classes",
+                        program)
+                .redirectOutput(output.toFile())
+                .redirectError(errors.toFile());
+        builder.environment().put("LEASEHOLD_URL", server.url());
+        Process process = builder.start();
+        try {
+            assertTrue(process.waitFor() == 0, Files.readString(errors));
+        } finally {
+            process.destroyForcibly();
+        }
+        return Files.readAllLines(output);
+    }
+}

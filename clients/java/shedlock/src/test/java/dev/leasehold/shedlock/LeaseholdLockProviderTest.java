@@ -1,0 +1,123 @@
+package dev.leasehold.shedlock;
+
+import static java.time.Duration.ZERO;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.leasehold.FakeLeasehold;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.Optional;
+import net.javacrumbs.shedlock.core.LockConfiguration;
+import net.javacrumbs.shedlock.core.SimpleLock;
+import net.javacrumbs.shedlock.support.LockException;
+import org.junit.jupiter.api.Test;
+
+class LeaseholdLockProviderTest {
+    private static final Duration HOUR = Duration.ofHours(1);
+
+    private final FakeLeasehold fake = new FakeLeasehold();
+    private final ManualScheduler scheduler = new ManualScheduler();
+    private final LeaseholdLockProvider provider = new LeaseholdLockProvider(fake.client(), scheduler);
+
+    @Test
+    void aHeldLockIsSkippedByAllProcessesAndByItsOwnThread() {
+        SimpleLock lock = lock(HOUR, ZERO).orElseThrow();
+        assertFalse(rivalGetsLock());
+        assertEquals(Optional.empty(), lock(HOUR, ZERO));
+        lock.unlock();
+        assertTrue(rivalGetsLock());
+    }
+
+    @Test
+    void lockAtLeastForNeedsNoHoldOfThisProcess() throws Exception {
+        lock(HOUR, HOUR).orElseThrow().unlock();
+        assertFalse(fake.client().lock("task").status().held());
+        assertFalse(rivalGetsLock());
+    }
+
+    @Test
+    void lockAtLeastForOutlastsACrashDuringTheTask() {
+        SimpleLock lock = lock(HOUR, HOUR).orElseThrow();
+        fake.lose("task");
+        lock.unlock();
+        assertFalse(rivalGetsLock());
+    }
+
+    @Test
+    void lockAtMostForReleasesTheLockWithoutInterruptingTheTask() {
+        SimpleLock lock = lock(HOUR, ZERO).orElseThrow();
+        scheduler.advance(HOUR.minusMillis(1));
+        assertFalse(rivalGetsLock());
+        scheduler.advance(Duration.ofMillis(1));
+        assertFalse(provider.currentHold("task").orElseThrow().isValid());
+        assertTrue(rivalGetsLock());
+        assertFalse(Thread.interrupted());
+        lock.unlock();
+    }
+
+    @Test
+    void anEarlyLossInterruptsTheTaskButNotTheNextOneOfItsThread() {
+        SimpleLock lock = lock(HOUR, ZERO).orElseThrow();
+        fake.lose("task");
+        while (!Thread.currentThread().isInterrupted()) Thread.yield();
+        lock.unlock();
+        assertFalse(Thread.interrupted());
+        assertEquals(Optional.empty(), provider.currentHold("task"));
+    }
+
+    @Test
+    void anExtensionMovesLockAtMostFor() {
+        SimpleLock lock = lock(HOUR, ZERO).orElseThrow();
+        lock.extend(HOUR.multipliedBy(2), ZERO).orElseThrow();
+        scheduler.advance(HOUR);
+        assertFalse(rivalGetsLock());
+        scheduler.advance(HOUR);
+        assertTrue(rivalGetsLock());
+    }
+
+    @Test
+    void anExtensionMovesLockAtLeastFor() {
+        lock(HOUR, ZERO).orElseThrow().extend(HOUR, HOUR).orElseThrow().unlock();
+        assertFalse(rivalGetsLock());
+        scheduler.advance(HOUR);
+        assertTrue(rivalGetsLock());
+    }
+
+    @Test
+    void anExpiredLockCannotBeExtendedEvenIfItsTimerIsLate() {
+        SimpleLock lock = lock(HOUR, ZERO).orElseThrow();
+        scheduler.pause(HOUR);
+        assertEquals(Optional.empty(), lock.extend(HOUR, ZERO));
+        assertEquals(Optional.empty(), provider.currentHold("task"));
+        assertTrue(rivalGetsLock());
+    }
+
+    @Test
+    void theLongestDurationDoesNotOverflow() {
+        scheduler.advance(HOUR);
+        lock(ChronoUnit.FOREVER.getDuration(), ZERO).orElseThrow().unlock();
+        var configuration = new LockConfiguration(Instant.now(), "task", ChronoUnit.FOREVER.getDuration(), ZERO);
+        new LeaseholdLockProvider(fake.client()).lock(configuration).orElseThrow().unlock();
+    }
+
+    @Test
+    void aMissingSidecarIsAnErrorAndNotASkippedRun() {
+        fake.setUnavailable(true);
+        assertThrows(LockException.class, () -> lock(HOUR, ZERO));
+    }
+
+    private Optional<SimpleLock> lock(Duration atMost, Duration atLeast) {
+        return provider.lock(new LockConfiguration(Instant.now(), "task", atMost, atLeast));
+    }
+
+    private boolean rivalGetsLock() {
+        Optional<SimpleLock> lock = new LeaseholdLockProvider(fake.newClient(), scheduler)
+                .lock(new LockConfiguration(Instant.now(), "task", HOUR, ZERO));
+        lock.ifPresent(SimpleLock::unlock);
+        return lock.isPresent();
+    }
+}
