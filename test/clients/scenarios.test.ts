@@ -186,6 +186,7 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
     ['a hold of less than 1 s', { hold: 999 }],
     ['zero permits', { permits: 0 }],
     ['a lockDelay of more than 1 h', { lockDelay: 3_601_000 }],
+    ['a lockDelay on a lock server', { lockDelay: 5_000, server: 'orders' }],
     ['metadata of more than 256 characters', { ticket: 't'.repeat(257) }],
   ])('a lock with %s is rejected', async ([, args]) => {
     const response = await driver.call('acquire', { h: unique('h'), name: unique('bad'), ...args });
@@ -344,7 +345,7 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
       : startReal(api, largeCluster, largeSidecar.url));
     const fence = fenceOf(await own.driver.ok('acquire', { h: 'h', name, wait }));
     const { holders } = await largeCluster.node.lock(name).status();
-    expect(fence).toBe(kind === 'fake' ? below + 1n : holders[0]?.fence);
+    expect(String(fence)).toBe(kind === 'fake' ? String(below + 1n) : holders[0]?.fence);
     expect((await own.driver.call('fence64', { h: 'h' })).outcome).not.toBe('ok');
     expect(await own.driver.ok('status', { name })).toMatchObject({ held: 'true' });
     await own.driver.ok('release', { h: 'h' });
