@@ -196,7 +196,8 @@ public final class Driver {
                 .map(holder -> holder.metadata().get("ticket"))
                 .map(value -> " ticket=" + encode(value))
                 .orElse("");
-        return "held=" + status.held() + " holders=" + status.holders().size() + " waiting=" + status.waiting() + ticket;
+        return "held=" + status.held() + " holders=" + status.holders().size()
+                + " waiting=" + status.waiting() + ticket;
     }
 
     private static String kind(Exception error) {

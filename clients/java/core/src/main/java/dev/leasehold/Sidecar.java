@@ -4,6 +4,7 @@ import dev.leasehold.Transport.Operation;
 import dev.leasehold.Transport.Request;
 import dev.leasehold.Transport.Response;
 import java.io.IOException;
+import java.lang.System.Logger.Level;
 import java.math.BigDecimal;
 import java.time.Duration;
 import java.util.HashMap;
@@ -59,7 +60,7 @@ final class Sidecar {
                     if (attempt == 1 && e.code().equals(UNREACHABLE)) continue;
                     Duration remaining = remaining(wait, start);
                     if (attempt == 2 && !remaining.isZero()) {
-                        LOG.log(System.Logger.Level.WARNING, "Still waiting for " + resource + ": " + e.getMessage());
+                        LOG.log(Level.WARNING, "Still waiting for " + resource + ": " + e.getMessage());
                     }
                     Thread.sleep(Durations.min(remaining, RETRY_DELAY).toMillis());
                     if (remaining.compareTo(RETRY_DELAY) <= 0) throw e;
@@ -101,9 +102,8 @@ final class Sidecar {
             } catch (LeaseholdException | IllegalArgumentException e) {
                 boolean timeLeft = System.nanoTime() - start < retryFor.toNanos();
                 if (e instanceof UnavailableException && timeLeft) continue;
-                if (!retryFor.isZero()) {
-                    LOG.log(System.Logger.Level.WARNING, "Cannot release " + resource + ", so it expires: " + e.getMessage());
-                }
+                String warning = "Cannot release " + resource + ", so it expires: " + e.getMessage();
+                if (!retryFor.isZero()) LOG.log(Level.WARNING, warning);
                 break;
             }
         }

@@ -65,7 +65,7 @@ class HttpTest {
 
     @Test
     void malformedUrlsAreRejected() {
-        for (String url : List.of("", "localhost:7117", "ftp://localhost", "http://", "http://localhost?a=b", "http://a b")) {
+        for (String url : List.of("", "localhost:7117", "ftp://a", "http://", "http://a?b=c", "http://a b")) {
             assertThrows(IllegalArgumentException.class, () -> LeaseholdClient.create(url), url);
         }
     }

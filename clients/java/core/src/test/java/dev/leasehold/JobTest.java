@@ -50,7 +50,8 @@ class JobTest {
     @Test
     void aLockTimeoutInsideTheActionIsNotMistakenForASkippedTick() throws Exception {
         Hold rival = fixture.rival.lock("x").acquire();
-        assertThrows(LockTimeoutException.class, () -> job.tryRun(run -> fixture.client.lock("x").acquire(Duration.ZERO)));
+        DistributedLock lock = fixture.client.lock("x");
+        assertThrows(LockTimeoutException.class, () -> job.tryRun(run -> lock.acquire(Duration.ZERO)));
         rival.close();
     }
 

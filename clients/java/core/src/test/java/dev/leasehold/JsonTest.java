@@ -25,7 +25,7 @@ class JsonTest {
 
     @Test
     void rejectsMalformedText() {
-        for (String text : List.of("", "<html>", "[]", "{", "{\"a\":}", "{\"a\":\"\\x\"}", "{\"a\":\"\\u1\"}", "{} x")) {
+        for (String text : List.of("", "<html>", "[]", "{", "{\"a\":}", "{\"\\x\":1}", "{\"\\u1\":1}", "{} x")) {
             assertThrows(IllegalArgumentException.class, () -> Json.parseObject(text), text);
         }
     }

@@ -51,9 +51,9 @@ final class TaskLock {
         try {
             expireIfDue();
             if (!hold.isValid()) {
-                // No unlock follows a failed extension.
+                // No unlock follows a failed extension. A release would let others in while the task still runs.
                 Optional.ofNullable(hold.whenLost().getNow(null)).ifPresent(this::interruptTask);
-                finish();
+                detach();
                 return Optional.empty();
             }
             timer.cancel(false);
@@ -67,13 +67,7 @@ final class TaskLock {
 
     private void unlock() {
         if (interrupted && Thread.currentThread() == thread) Thread.interrupted();
-        finish();
-    }
-
-    private void finish() {
-        unlocked = true;
-        onUnlock.run();
-        timer.cancel(false);
+        detach();
         Duration remaining = atLeastEnd.minus(scheduler.now());
         // The sidecar stores atLeast only at the acquisition. A later end needs the hold itself.
         if (atLeastEnd.compareTo(storedAtLeastEnd) > 0 && remaining.compareTo(Duration.ZERO) > 0) {
@@ -81,6 +75,12 @@ final class TaskLock {
         } else {
             release();
         }
+    }
+
+    private void detach() {
+        unlocked = true;
+        onUnlock.run();
+        timer.cancel(false);
     }
 
     private void expireAfter(Duration atMost) {
