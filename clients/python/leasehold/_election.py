@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import _thread
 import sys
 from contextlib import suppress
 from functools import partial
@@ -13,7 +12,7 @@ from ._decorator import reject_deferred
 from ._errors import LockLost
 from ._event import Event
 from ._held import Held
-from ._process import current_process
+from ._process import current_process, start_thread
 from ._resource import Resource, acquire, acquire_async, is_held_by_caller, reentrant
 from ._scope import Interrupter, Scoped
 from ._status import Status, parse_status
@@ -148,5 +147,4 @@ class Election(Scoped):
 
 def _withdraw_in_background(claim: Claim) -> None:
     claim.cancelled.set()
-    # Thread.start() blocks, which gevent forbids in a signal handler.
-    _thread.start_new_thread(claim.withdraw, ())
+    start_thread(claim.withdraw)

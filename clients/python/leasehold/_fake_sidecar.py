@@ -270,7 +270,6 @@ def _participant(claim: _Claim) -> Json:
         "process": "fake",
         "since": _timestamp(claim.since),
         "mode": "permit" if options.permits else "shared" if options.shared else "exclusive",
-        "fence": None if claim.fence is None else str(claim.fence),
         "metadata": dict(options.metadata),
     }
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import _thread
 import atexit
 import os
 import socket
@@ -40,7 +41,11 @@ def current_process() -> Process:
 
 
 def start_thread(target: Callable[[], object], *, daemon: bool = True) -> None:
-    threading.Thread(target=target, name="leasehold", daemon=daemon).start()
+    if _thread.start_new_thread.__module__ == "_thread":
+        threading.Thread(target=target, name="leasehold", daemon=daemon).start()
+    else:
+        # A monkey-patched Thread cannot start in a signal handler, and fails to end in a fork.
+        _thread.start_new_thread(target, ())
 
 
 def _reset_after_fork() -> None:

@@ -22,6 +22,7 @@ class Participant:
     mode: str | None
     """`exclusive`, `shared` or `permit`."""
     fence: int | None
+    """Often unknown. A holder gets its own token from `Held.fence`."""
     metadata: Metadata
 
 

@@ -15,13 +15,14 @@ import time
 import traceback
 from concurrent.futures import ProcessPoolExecutor
 
-from support import TIMEOUT, eventually, in_background
+from support import TIMEOUT, WatchedLock, eventually, in_background
 
 import leasehold
 from leasehold import _time
 
 client = leasehold.Client()
 lock = client.lock(sys.argv[3], wait=TIMEOUT)
+watched = WatchedLock(lock)
 
 
 def in_child(function, fork=os.fork):
@@ -49,7 +50,7 @@ def assert_renewed(held):
     now, renew_at = _time.now, held._renew_at
     skipped = renew_at - now()
     _time.now = lambda: now() + skipped
-    held._claim.transport.request("POST", f"/release-requests/{held.name}", {}, TIMEOUT)
+    lock.request_release("ends the long poll")
     eventually(lambda: held._renew_at > renew_at)
     assert held.valid
 
@@ -70,7 +71,7 @@ def fork_inside_a_lock(fork=os.fork):
             )
         )
         in_child(child, fork)
-        assert lock.status().holders[0].fence == held.fence
+        assert lock.status().held
         assert_renewed(held)
 
 
@@ -96,10 +97,10 @@ def fork_while_waiting():
             assert isinstance(waiter.exception(TIMEOUT), leasehold.LockLost)
 
     with lock:
-        waiter = in_background(lock.acquire)
-        eventually(lambda: lock.status().waiting)
+        waiter = in_background(watched.acquire)
+        eventually(watched.has_waiter)
         in_child(child)
-        assert lock.status().waiting == 1
+        assert watched.has_waiter()
     waiter.result(TIMEOUT).release()
 
 
@@ -138,8 +139,8 @@ def patch_after_first_use():
 
     held = lock.acquire()
     gevent.monkey.patch_all()
-    waiter = gevent.spawn(lock.acquire)
-    eventually(lambda: waiter.ready() or lock.status().waiting)
+    waiter = gevent.spawn(watched.acquire)
+    eventually(lambda: waiter.ready() or watched.has_waiter())
     held.release()
     waiter.get().release()
 
@@ -151,11 +152,11 @@ def gevent_timeout():
 
     def wait():
         with gevent.Timeout(0.05, error):
-            lock.acquire()
+            watched.acquire()
 
     with lock:
         assert gevent.spawn(raised_by, wait).get() is error
-        eventually(lambda: not lock.status().waiting)
+        eventually(lambda: not watched.has_waiter())
 
 
 def gevent_thread_pool():

@@ -10,6 +10,9 @@ from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
 
+import leasehold
+from leasehold._fake_sidecar import FakeSidecar
+
 # Only a failing test waits for so many seconds.
 TIMEOUT = 60
 
@@ -41,6 +44,28 @@ async def eventually_async(condition: Callable[[], object]) -> None:
 async def forever() -> None:
     await asyncio.sleep(TIMEOUT)
     raise AssertionError("the task was not cancelled")
+
+
+class WatchedLock(leasehold.Lock):
+    """Knows whether its latest caller waits. A status omits waiters behind the same sidecar."""
+
+    def __init__(self, lock: leasehold.Lock) -> None:
+        super().__init__(lock._resource, lock._wait)
+        self.claim = None
+
+    def has_waiter(self) -> bool:
+        if isinstance(self._resource.transport(), FakeSidecar):
+            return self.status().waiting > 0
+        try:
+            if self.claim:
+                self.claim.poll(0, TIMEOUT)
+        except (leasehold.LockTimeout, leasehold.LockLost) as error:
+            return isinstance(error, leasehold.LockTimeout)
+        return False
+
+    def _prepare(self, wait: Any) -> Any:
+        self.claim, seconds = super()._prepare(wait)
+        return self.claim, seconds
 
 
 def grant(**fields: object) -> dict[str, object]:

@@ -5,7 +5,7 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from support import TIMEOUT, eventually, eventually_async, forever, in_background
+from support import TIMEOUT, WatchedLock, eventually, eventually_async, forever, in_background
 
 import leasehold
 
@@ -60,18 +60,18 @@ def test_a_loss_does_not_hide_a_cancellation_from_outside(fake):
 
 
 def test_a_cancelled_waiter_leaves_the_queue(client, name):
-    lock = client.lock(name, wait=None)
+    lock = WatchedLock(client.lock(name, wait=None))
 
     async def main():
         waiter = asyncio.ensure_future(lock.acquire_async())
-        await eventually_async(lambda: lock.status().waiting)
+        await eventually_async(lock.has_waiter)
         waiter.cancel()
         with pytest.raises(asyncio.CancelledError):
             await waiter
 
     with in_background(lock.acquire).result(TIMEOUT):
         asyncio.run(main())
-        eventually(lambda: not lock.status().waiting)
+        assert not lock.has_waiter()
 
 
 def test_a_grant_that_crosses_a_cancellation_is_released(fake):

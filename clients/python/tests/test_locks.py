@@ -10,7 +10,7 @@ from contextlib import ExitStack
 from datetime import timedelta
 
 import pytest
-from support import TIMEOUT, eventually, in_background
+from support import TIMEOUT, WatchedLock, eventually, in_background
 
 import leasehold
 from leasehold import _time
@@ -49,8 +49,9 @@ def test_the_clock_counts_suspension(monkeypatch, platform, clock):
 @pytest.mark.parametrize("wait", [None, math.inf, timedelta.max, 10**30, "99999999h"])
 def test_the_longest_waits_do_not_overflow(client, name, wait):
     first = client.lock(name).acquire()
-    waiter = in_background(client.lock(name, wait=wait).acquire)
-    eventually(lambda: waiter.done() or client.lock(name).status().waiting)
+    lock = WatchedLock(client.lock(name, wait=wait))
+    waiter = in_background(lock.acquire)
+    eventually(lambda: waiter.done() or lock.has_waiter())
     first.release()
     waiter.result(TIMEOUT).release()
 
@@ -83,10 +84,9 @@ def test_the_fake_rejects_the_options_that_the_sidecar_rejects(client, create):
 
 def test_status_shows_the_holder(client, name):
     lock = client.semaphore(f"{name}/ü ?&+", 3, metadata={"ticket": "a&b + ü", "n": 1})
-    with lock as held:
+    with lock:
         status = lock.status()
     assert (status.held, status.holding, status.permits) == (True, 1, 3)
-    assert status.holders[0].fence == held.fence
     assert status.holders[0].metadata == {"ticket": "a&b + ü", "n": 1}
 
 
