@@ -92,7 +92,7 @@ public class Hold implements AutoCloseable {
 
     /**
      * Releases the hold, even on an interrupted thread. Further calls do nothing. If the sidecar is
-     * unreachable for 3 seconds, a warning is logged and the hold expires there.
+     * unreachable, a warning is logged and the hold expires there.
      *
      * @throws LockLostException if the hold was lost before
      */

@@ -22,6 +22,10 @@ final class Sidecar {
     private static final Duration WAIT_MARGIN = Duration.ofSeconds(5);
     /** For requests without a wait. The sidecar may need a TTL to see that a holder is dead. */
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(30);
+    /** The sidecar responds to a release after its write to the cluster. */
+    private static final Duration RELEASE_TIMEOUT = Duration.ofSeconds(15);
+    /** For the release after a failure, which delays the report of that failure. */
+    private static final Duration CLEANUP_TIMEOUT = Duration.ofSeconds(3);
 
     final Transport transport;
     final Clock clock;
@@ -85,11 +89,13 @@ final class Sidecar {
      * releases a lock that is not renewed.
      *
      * @param failure why the run of a job has failed, or null. Locks and elections ignore it.
+     * @param retryFor zero for a single, short attempt
      */
     void release(Resource resource, String id, String failure, Duration retryFor) {
         boolean failed = failure != null && resource.kind() == Resource.Kind.JOB;
         Map<String, String> outcome = failed ? Map.of("outcome", "failed", "error", failure) : Map.of();
-        Request request = new Request(Operation.RELEASE, resource, id, outcome, Duration.ofSeconds(3));
+        Duration timeout = retryFor.isZero() ? CLEANUP_TIMEOUT : RELEASE_TIMEOUT;
+        Request request = new Request(Operation.RELEASE, resource, id, outcome, timeout);
         long start = System.nanoTime();
         boolean interrupted = Thread.interrupted();
         for (int attempt = 1; ; attempt++) {
