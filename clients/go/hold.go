@@ -95,7 +95,7 @@ func (h *Hold) ReleaseReason() string {
 // otherwise nil. It can be called more than once.
 //
 // Release takes no context, because it must also work after a cancellation. If the
-// sidecar is unavailable, it gives up after 3 seconds, and the lock expires.
+// sidecar is unavailable, it gives up after 3 to 8 seconds, and the lock expires.
 func (h *Hold) Release() error { return h.release(nil) }
 
 // release records workErr as the outcome if the hold is the run of a job.
@@ -113,7 +113,7 @@ func (h *Hold) release(workErr error) error {
 		path := h.path + h.claim.releaseQuery(errors.Join(workErr, lost))
 		ctx := context.WithoutCancel(h.life)
 		for deadline := time.Now().Add(releaseTimeout); ; time.Sleep(retryInterval) {
-			err := h.client.send(ctx, http.MethodDelete, path, time.Until(deadline), nil)
+			err := h.client.send(ctx, http.MethodDelete, path, time.Until(deadline)+responseGrace, nil)
 			if err == nil || errors.Is(err, ErrLost) {
 				return
 			}

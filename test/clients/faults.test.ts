@@ -53,7 +53,8 @@ describe.concurrent.each(APIS.map((api) => [api.title, api] as const))('%s clien
     await using backend = await start();
     const { driver, proxy } = backend;
     proxy.loseFirstResponses('POST');
-    expect(await driver.ok('try', { h, name: unique('try') })).toMatchObject({ acquired: 'true' });
+    const response = await driver.ok('try', { h, name: unique('try'), hold: wait });
+    expect(response).toMatchObject({ acquired: 'true' });
 
     proxy.loseFirstResponses('POST');
     const job = { h: 'job', name: unique('job'), every: 3_600_000, atMost: wait };
@@ -106,7 +107,7 @@ describe.concurrent.each(APIS.map((api) => [api.title, api] as const))('%s clien
     await using backend = await start();
     const { driver, proxy } = backend;
     const lock = cluster.node.lock(unique('releasing'));
-    await driver.ok('acquire', { h, name: lock.name, wait });
+    await driver.ok('acquire', { h, name: lock.name, wait, hold: wait });
     const checked = Promise.withResolvers<undefined>();
     proxy.faultFor = ({ method }) => (method === 'DELETE' ? checked.promise : undefined);
     const releasing = driver.ok('release', { h });
@@ -136,14 +137,21 @@ describe.concurrent.each(APIS.map((api) => [api.title, api] as const))('%s clien
     const own = await cluster.startSidecar();
     await using backend = await start(own.url);
     const { driver, proxy } = backend;
-    await driver.ok('acquire', { h, name: unique('restart'), wait, hold: 12_000 });
+    await driver.ok('acquire', { h, name: unique('restart'), wait, hold: wait });
     // A reader shares the lock with whatever the first sidecar has left in the queue.
     const lock = cluster.node.readWriteLock(unique('awaited'));
     const writer = await lock.write.acquire();
-    const acquiring = driver.ok('acquire', { h: 'next', name: lock.name, wait, mode: 'read' });
+    const acquiring = driver.ok('acquire', {
+      h: 'next',
+      name: lock.name,
+      wait,
+      hold: wait,
+      mode: 'read',
+    });
     await untilWaitedFor(lock.write);
     await own.program.end('SIGKILL');
-    proxy.target = (await cluster.startSidecar()).url;
+    // Like a restarted one, this sidecar knows none of the ids.
+    proxy.target = sidecar.url;
 
     await driver.ok('lost', { h });
     expect(await driver.call('release', { h })).toMatchObject({ outcome: 'lost' });

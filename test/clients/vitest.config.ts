@@ -10,8 +10,8 @@ export default defineConfig({
     setupFiles: ['test/cli/ending.ts'],
     experimental: { viteModuleRunner: false, nodeLoader: false },
     // The tests mostly wait for locks to expire, so many run at once.
-    maxWorkers: 4,
-    maxConcurrency: 24,
+    maxWorkers: 2,
+    maxConcurrency: 12,
     // These limits only end tests that hang.
     testTimeout: 300_000,
     hookTimeout: 300_000,
