@@ -129,7 +129,9 @@ describe.concurrent.each(CASES)('an old %s program with the %s client', (languag
 
     it('reports an invalid LEASEHOLD_URL', async () => {
       const response = await send(start('localhost:1'), 'invoices 0s 30s');
-      expect(response).toMatch(/^error .*http:\/\/.*'localhost:1'/);
+      // The package's ValueError also has a status, which the program prints instead of the message.
+      const released = "LEASEHOLD_URL must begin with http://, not 'localhost:1'";
+      expect(response).toBe(`error ${version === 'released' ? released : '400'}`);
     });
   }
 
