@@ -56,7 +56,7 @@ class Claim:
     def acquire(self, wait: float) -> Grant:
         """Waits for a valid grant. After a lost response, the same id gets the same grant."""
         deadline = _time.now() + wait
-        margin = RESPONSE_TIMEOUT if wait else TRY_TIMEOUT + self._lock_delay()
+        try_deadline = 0 if wait else deadline + TRY_TIMEOUT + self._lock_delay()
         failures = 0
         while not self.cancelled:
             remaining = max(0, deadline - _time.now())
@@ -64,8 +64,10 @@ class Claim:
             query = {"id": self.id, **self._query}
             if not self._is_job:
                 query["wait"] = _time.encode(step)
+            # A repeated try gets the time that the first one has left.
+            timeout = step + max(RESPONSE_TIMEOUT, try_deadline - _time.now())
             try:
-                grant = self._request_grant("POST", self._path, query, step + margin)
+                grant = self._request_grant("POST", self._path, query, timeout)
             except LockTimeout:
                 if step == remaining:
                     raise
@@ -76,7 +78,6 @@ class Claim:
                     raise
                 if failures == 3:
                     logger.warning("Retrying to acquire %r: %s", self.name, error)
-                margin = RESPONSE_TIMEOUT
                 self.cancelled.wait(RETRY_DELAY if failures > 1 else 0)
             else:
                 # If the process was paused meanwhile, the next request renews the grant or fails.

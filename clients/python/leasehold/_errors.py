@@ -38,7 +38,7 @@ class ReentrantError(LeaseholdError):
 
 
 class InvalidArgument(LeaseholdError, ValueError):
-    """The client or the sidecar rejected a name, an option or the URL."""
+    """The client or the sidecar rejected a name or an option."""
 
 
 _CLASS_BY_STATUS: dict[int, type[LeaseholdError]] = {

@@ -192,10 +192,12 @@ class Held:
         while (remaining := self._remaining()) > 0:
             until_renewal = self._renew_at - _time.now()
             try:
-                # Each timeout leaves time for another attempt before the hold expires.
                 if until_renewal > 0:
-                    grant = self._claim.poll(until_renewal, (until_renewal + remaining) / 2)
+                    # A poll that hangs must not use up the time that the renewal needs.
+                    timeout = until_renewal + (remaining - until_renewal) / 10
+                    grant = self._claim.poll(until_renewal, timeout)
                 else:
+                    # The timeout leaves time for another attempt before the hold expires.
                     grant = self._claim.renew(max(MIN_RENEW_INTERVAL, remaining / 2))
                     self._renew_at = _renewal_time(grant)
                 self._apply(grant)

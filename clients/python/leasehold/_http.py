@@ -13,7 +13,7 @@ from collections import deque
 from typing import Any, Callable, Dict, Mapping, Protocol
 from urllib.parse import quote, urlsplit
 
-from ._errors import error_for, invalid, unreachable
+from ._errors import error_for, unreachable
 from ._process import Process, current_process
 
 Json = Dict[str, Any]
@@ -50,14 +50,14 @@ class HttpTransport:
     def __init__(self, url: str, source: str) -> None:
         """`source` names the origin of the URL in errors."""
         if not url.startswith("http://"):
-            raise invalid(f"{source} must begin with http://, not {url!r}")
+            raise ValueError(f"{source} must begin with http://, not {url!r}")
         try:
             parts = urlsplit(url.rstrip("/"))
             self._address = (parts.hostname or "", parts.port or 80)
         except ValueError as error:
-            raise invalid(f"{source} is not a valid URL: {url!r} ({error})") from None
+            raise ValueError(f"{source} is not a valid URL: {url!r} ({error})") from None
         if not parts.hostname or not re.fullmatch(r"[!-~]+", url) or re.search(r"[?#@]", url):
-            raise invalid(f"{source} must look like http://127.0.0.1:7117, not {url!r}")
+            raise ValueError(f"{source} must look like http://127.0.0.1:7117, not {url!r}")
         server = re.search(r"/servers/[^/]+$", parts.path)
         self.server_prefix = server[0] if server else ""
         self._prefix = parts.path[: server.start()] if server else parts.path

@@ -137,8 +137,9 @@ def patch_after_first_use():
     """A pooled connection from before the patch would block the hub while it waits."""
     import gevent.monkey
 
-    held = lock.acquire()
+    lock.status()
     gevent.monkey.patch_all()
+    held = lock.acquire()
     waiter = gevent.spawn(watched.acquire)
     eventually(lambda: waiter.ready() or watched.has_waiter())
     held.release()

@@ -12,6 +12,7 @@ from typing import Any
 
 import leasehold
 from leasehold._fake_sidecar import FakeSidecar
+from leasehold._process import start_thread
 
 # Only a failing test waits for so many seconds.
 TIMEOUT = 60
@@ -33,7 +34,7 @@ def in_background(function: Callable[[], Any]) -> Future[Any]:
         except BaseException as error:
             future.set_exception(error)
 
-    threading.Thread(target=run, daemon=True).start()
+    start_thread(run)
     return future
 
 

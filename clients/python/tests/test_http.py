@@ -9,6 +9,7 @@ import pytest
 from support import TIMEOUT, eventually, grant, scripted_sidecar
 
 import leasehold
+from leasehold import _time
 
 
 @pytest.mark.parametrize(
@@ -90,6 +91,21 @@ def test_a_late_response_does_not_revive_an_expired_hold(suspend):
         assert not held.valid
 
 
+def test_a_try_that_is_repeated_can_still_wait_out_a_dead_holder(fake, monkeypatch):
+    timeouts = []
+
+    def request(method, path, query, timeout):
+        timeouts.append(timeout)
+        if len(timeouts) == 1:
+            raise leasehold.Unavailable("UNREACHABLE", "the response was lost", 503)
+        raise leasehold.LockTimeout("TIMEOUT", "taken", 423)
+
+    monkeypatch.setattr(_time, "now", lambda: 100.0)
+    monkeypatch.setattr(fake._sidecar, "request", request)
+    assert fake.lock("x", lock_delay=10).try_acquire() is None
+    assert timeouts == [40, 40]
+
+
 def test_the_url_keeps_its_prefix_and_only_locks_go_to_its_server():
     paths = []
 
@@ -113,5 +129,5 @@ def test_the_url_keeps_its_prefix_and_only_locks_go_to_its_server():
     "url", ["https://localhost", "localhost:1", "http://", "http://localhost:x", "http://a b"]
 )
 def test_a_bad_url_is_rejected(url):
-    with pytest.raises(leasehold.InvalidArgument, match="url"):
+    with pytest.raises(ValueError, match="url"):
         leasehold.Client(url)
