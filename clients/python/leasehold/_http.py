@@ -5,6 +5,7 @@ from __future__ import annotations
 import http.client
 import json
 import re
+import select
 import socket
 import threading
 import time
@@ -21,6 +22,7 @@ Json = Dict[str, Any]
 MAX_IDLE_CONNECTIONS = 16
 # A reused connection that breaks within so many seconds was closed by the sidecar while idle.
 STALE_CONNECTION_WINDOW = 1.0
+SIGNAL_CHECK_INTERVAL = 0.5
 
 _NETWORK_PACKAGES = {"socket", "http", "gevent", "eventlet"}
 
@@ -44,6 +46,23 @@ class Connection(http.client.HTTPConnection):
     def __init__(self, host: str, port: int) -> None:
         super().__init__(host, port)
         self.runtime = _runtime()
+
+    def await_response(self, deadline: float) -> None:
+        """Waits in short steps, so that the main thread runs its pending signal handlers.
+
+        A signal does not interrupt a system call that begins just after it, or that blocks another
+        thread than the one that received it. An unlimited wait would then ignore a SIGTERM forever.
+        """
+        is_main = self.runtime is None and threading.current_thread() is threading.main_thread()
+        if not is_main or not hasattr(select, "poll"):
+            return
+        poller = select.poll()
+        poller.register(self.sock, select.POLLIN)
+        while (remaining := deadline - time.monotonic()) > 0:
+            if poller.poll(min(remaining, SIGNAL_CHECK_INTERVAL) * 1000):
+                return
+        # The read that follows raises the timeout.
+        self.sock.settimeout(0.001)
 
 
 class HttpTransport:
@@ -96,6 +115,7 @@ class HttpTransport:
                 if connection.sock is not None:
                     connection.sock.settimeout(timeout)
                 connection.request(method, target)
+                connection.await_response(started + timeout)
                 with connection.getresponse() as response:
                     result = response.status, response.read()
             except BaseException as error:

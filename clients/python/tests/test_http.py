@@ -3,13 +3,14 @@ from __future__ import annotations
 import errno
 import signal
 import socket
+import sys
 import threading
 
 import pytest
 from support import TIMEOUT, eventually, grant, scripted_sidecar
 
 import leasehold
-from leasehold import _time
+from leasehold import _resource, _time
 
 
 @pytest.mark.parametrize(
@@ -30,15 +31,14 @@ def test_an_exception_from_a_signal_handler_reaches_the_caller(error, interrupte
     methods, handled = [], threading.Event()
 
     def handler(*_):
-        if not handled.is_set():
-            handled.set()
-            raise error
+        handled.set()
+        raise error
 
     def respond(method, _):
         methods.append(method)
-        # A signal that arrives just before a system call is handled only after that call.
-        while method == interrupted and not handled.wait(0.01):
+        if method == interrupted:
             signal.pthread_kill(threading.main_thread().ident, signal.SIGUSR1)
+            handled.wait(TIMEOUT)
         return None if method == "GET" else (200, grant())
 
     signal.signal(signal.SIGUSR1, handler)
@@ -46,6 +46,39 @@ def test_an_exception_from_a_signal_handler_reaches_the_caller(error, interrupte
         leasehold.Client(url).lock("x").acquire().release()
     assert caught.value is error
     eventually(lambda: [method for method in methods if method != "GET"] == ["POST", "DELETE"])
+
+
+def test_a_signal_that_does_not_interrupt_the_system_call_still_ends_the_wait():
+    handled, in_time = threading.Event(), []
+
+    def handler(*_):
+        handled.set()
+        raise SystemExit
+
+    def is_blocked():
+        frame = sys._current_frames()[threading.main_thread().ident]
+        return frame.f_code.co_name in ("await_response", "readinto")
+
+    def respond(method, _):
+        if method == "POST":
+            eventually(is_blocked)
+            signal.pthread_kill(threading.get_ident(), signal.SIGUSR1)
+            in_time.append(handled.wait(TIMEOUT))
+        return 200, grant()
+
+    signal.signal(signal.SIGUSR1, handler)
+    with scripted_sidecar(respond) as url, pytest.raises(SystemExit):
+        leasehold.Client(url).lock("x", wait=None).acquire()
+    eventually(lambda: in_time)
+    assert in_time == [True]
+
+
+def test_a_sidecar_that_never_responds_is_unavailable(monkeypatch):
+    monkeypatch.setattr(_resource, "TRY_TIMEOUT", 0.01)
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        client = leasehold.Client(f"http://127.0.0.1:{silent.getsockname()[1]}")
+        with pytest.raises(leasehold.Unavailable, match="timed out"):
+            client.lock("x").status()
 
 
 def test_the_error_without_a_sidecar_says_what_to_do():
