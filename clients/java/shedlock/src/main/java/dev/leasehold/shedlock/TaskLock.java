@@ -91,15 +91,15 @@ final class TaskLock {
     /** As with every provider, the task goes on after lockAtMostFor. */
     private void expireIfDue() {
         if (unlocked || scheduler.now().compareTo(atMostEnd) < 0 || !hold.isValid()) return;
-        LOG.log(Level.WARNING, "Releasing lock " + hold.name() + " after lockAtMostFor, although its task still runs");
         release();
+        LOG.log(Level.WARNING, "Released lock " + hold.name() + " after lockAtMostFor, although its task still runs");
     }
 
     private void interruptTask(LockLostException loss) {
         if (unlocked || scheduler.now().compareTo(atMostEnd) >= 0) return;
-        LOG.log(Level.WARNING, "Interrupting the task of lock " + hold.name() + ": " + loss.getMessage());
         interrupted = true;
         thread.interrupt();
+        LOG.log(Level.WARNING, "Interrupted the task of lock " + hold.name() + ": " + loss.getMessage());
     }
 
     private void release() {
