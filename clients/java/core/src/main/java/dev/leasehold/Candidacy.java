@@ -5,6 +5,8 @@ import java.lang.System.Logger.Level;
 /** Takes part in an {@link Election} until it is closed. Its thread keeps the JVM running. */
 public final class Candidacy implements AutoCloseable {
     private static final long CAMPAIGN_DELAY_MILLIS = 1_000;
+    /** After an error such as a missing permission, which a quick retry would only repeat. */
+    private static final long REJECTION_DELAY_MILLIS = 10_000;
 
     private final Thread thread;
     private volatile boolean closed;
@@ -43,9 +45,11 @@ public final class Candidacy implements AutoCloseable {
     }
 
     private void campaign(Election election, Action<Hold, ?> leader) {
-        for (boolean first = true; !closed; first = false) {
+        long delayMillis = 0;
+        while (!closed) {
+            term = null;
             try {
-                if (!first) Thread.sleep(CAMPAIGN_DELAY_MILLIS);
+                Thread.sleep(delayMillis);
                 election.lead(hold -> {
                     term = hold;
                     if (!closed) leader.run(hold);
@@ -55,6 +59,7 @@ public final class Candidacy implements AutoCloseable {
             } catch (Exception e) {
                 if (!closed) Sidecar.LOG.log(Level.WARNING, "Campaigning again in " + election + " after a failure", e);
             }
+            delayMillis = term == null ? REJECTION_DELAY_MILLIS : CAMPAIGN_DELAY_MILLIS;
         }
     }
 }

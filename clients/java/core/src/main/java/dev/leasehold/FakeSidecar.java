@@ -193,7 +193,6 @@ final class FakeSidecar implements Transport {
                 .map(holder -> Map.<String, Object>of(
                         "process", "fake",
                         "since", holder.since.toString(),
-                        "fence", holder.fence.toString(),
                         "metadata", Json.parseObject(holder.parameters.getOrDefault("metadata", "{}"))))
                 .toList();
         BigDecimal waiting = BigDecimal.valueOf(target.queue.size());

@@ -105,12 +105,13 @@ public final class LeaseholdClient {
      * Returns a job that ticks by a cron expression.
      *
      * @param cron minute, hour, day of the month, month and day of the week; a second may come first
-     * @param zone a region such as Europe/Berlin, or UTC
+     * @param zone the time zone of the expression
      * @param atMost how long a run may take, from 1 second to 7 days
      */
     public Job job(String name, String cron, ZoneId zone, Duration atMost) {
-        // The sidecar knows no zone "Z".
-        String timeZone = zone.normalized().equals(ZoneOffset.UTC) ? "UTC" : zone.getId();
+        // The sidecar knows offsets such as "+02:00", but neither "GMT+02:00" nor "Z".
+        ZoneId normalized = zone.normalized();
+        String timeZone = normalized.equals(ZoneOffset.UTC) ? "UTC" : normalized.getId();
         return job(name, Map.of("cron", cron, "timeZone", timeZone), atMost);
     }
 

@@ -24,7 +24,7 @@ public record Status(boolean held, List<Holder> holders, int waiting) {
      * @param process the identity of its sidecar or process
      * @param pod the name of its Pod
      * @param since when it got the lock
-     * @param fence its fencing token
+     * @param fence its fencing token, which is not recorded for every kind of holder
      * @param metadata its metadata, as strings, booleans and BigDecimals
      */
     public record Holder(

@@ -9,6 +9,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.leasehold.Transport.Operation;
 import java.io.IOException;
 import java.time.Duration;
+import java.time.ZoneId;
 import java.time.ZoneOffset;
 import java.util.ArrayList;
 import java.util.List;
@@ -56,8 +57,11 @@ class JobTest {
     }
 
     @Test
-    void utcIsSentByItsIanaName() throws Exception {
+    void fixedOffsetsAreSentInAFormThatTheSidecarKnows() throws Exception {
         fixture.client.job("j", "0 3 * * *", ZoneOffset.UTC, LONG).tryRun(runs::add);
-        assertEquals("UTC", fixture.requests(Operation.ACQUIRE).get(0).parameters().get("timeZone"));
+        fixture.client.job("j", "0 3 * * *", ZoneId.of("GMT+2"), LONG).tryRun(runs::add);
+        assertEquals(
+                List.of("UTC", "+02:00"),
+                fixture.requests(Operation.ACQUIRE).stream().map(sent -> sent.parameters().get("timeZone")).toList());
     }
 }
