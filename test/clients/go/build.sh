@@ -12,7 +12,7 @@ cp "$here"/*.go "$work/driver"
 cd "$work/driver"
 go mod init example.com/driver
 go mod edit -replace leasehold.dev/leasehold=../leasehold
-go mod tidy
+go mod edit -require leasehold.dev/leasehold@v0.0.0
 go vet .
 # The binary is static, so that it also runs in the Pods of the e2e test.
 CGO_ENABLED=0 go build -trimpath -o "$target/driver" .
