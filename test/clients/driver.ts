@@ -24,17 +24,19 @@ export const APIS: readonly Api[] = selectedLanguages().flatMap((language) => [
 /** A program that calls a client as its input says. README.md describes the protocol. */
 export class Driver implements AsyncDisposable {
   readonly program: Program;
-  readonly #pending = new Map<string, PromiseWithResolvers<Response>>();
+  readonly #pending = new Map<string, (response: Response) => void>();
+  /** Rejects when the driver has exited. */
+  readonly #exit: Promise<never>;
   #sequence = 0;
 
   constructor(path: string, args: readonly string[], env: Readonly<Record<string, string>>) {
     this.program = Program.spawn(path, args, env);
     const { stdout } = this.program.child;
     if (stdout) createInterface({ input: stdout }).on('line', (line) => this.#receive(line));
-    const fail = (error: unknown): void => {
-      for (const { reject } of this.#pending.values()) reject(error);
-    };
-    this.program.finished.then(({ errors }) => fail(new Error(`${path} exited: ${errors}`)), fail);
+    this.#exit = this.program.finished.then(({ errors }) => {
+      throw new Error(`${path} exited: ${errors}`);
+    });
+    this.#exit.catch(() => undefined);
   }
 
   /** Starts the driver that `setup.ts` has built. */
@@ -47,15 +49,15 @@ export class Driver implements AsyncDisposable {
   call(command: string, args: Arguments = {}): Promise<Response> {
     this.#sequence += 1;
     const sequence = String(this.#sequence);
-    const response = Promise.withResolvers<Response>();
+    const received = new Promise<Response>((resolve) => this.#pending.set(sequence, resolve));
+    const response = Promise.race([received, this.#exit]);
     // A scenario may end before a request that it no longer cares about.
-    response.promise.catch(() => undefined);
-    this.#pending.set(sequence, response);
+    response.catch(() => undefined);
     const fields = Object.entries(args).map(
       ([key, value]) => `${key}=${encodeURIComponent(String(value))}`,
     );
     this.program.write(`${[sequence, command, ...fields].join(' ')}\n`);
-    return response.promise;
+    return response;
   }
 
   /** Like `call`, but rejects if the response is an error. */
@@ -72,7 +74,7 @@ export class Driver implements AsyncDisposable {
   #receive(line: string): void {
     const [sequence = '', status = '', ...pairs] = line.split(' ');
     const fields = Object.fromEntries(new URLSearchParams(pairs.join('&')));
-    this.#pending.get(sequence)?.resolve({ ...fields, outcome: fields.kind ?? status });
+    this.#pending.get(sequence)?.({ ...fields, outcome: fields.kind ?? status });
     this.#pending.delete(sequence);
   }
 }
