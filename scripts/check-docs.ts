@@ -9,6 +9,7 @@ const PAGES = [
   ...['README.md', 'CONTRIBUTING.md', 'CHANGELOG.md', join('src', 'README.md')],
   join('charts', 'leasehold', 'README.md'),
   ...globSync('{docs,examples}/**/*.md'),
+  ...globSync('clients/*/README.md'),
 ];
 const CODE = globSync('{src,test,bench,demo,examples,scripts}/**/*.ts');
 const { scripts, files } = JSON.parse(readFileSync('package.json', 'utf8')) as {
