@@ -250,7 +250,7 @@ def _renewal_time(grant: Grant) -> float:
 
 
 def _call_later(process: Process, callback: Callable[[], None]) -> None:
-    """Runs `callback` within `KEEPALIVE_DELAY`. Callbacks of that interval share one thread."""
+    """Runs `callback` after one to two `KEEPALIVE_DELAY`. A batch of callbacks shares a thread."""
     process.pending_keepalives.append(callback)
     if process.keepalives_scheduled:
         return
@@ -260,9 +260,14 @@ def _call_later(process: Process, callback: Callable[[], None]) -> None:
         process.keepalives_scheduled = True
         time.sleep(KEEPALIVE_DELAY)
         process.keepalives_scheduled = False
+        batch = []
         with suppress(IndexError):
             while True:
-                process.pending_keepalives.popleft()()
+                batch.append(process.pending_keepalives.popleft())
+        # The latest callback has only just been added.
+        time.sleep(KEEPALIVE_DELAY)
+        for pending in batch:
+            pending()
 
     _start_or_warn(run_pending)
 
