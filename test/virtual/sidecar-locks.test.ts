@@ -98,7 +98,9 @@ describe('a program that stops renewing', () => {
 
 describe.each(['', '/servers/orders'])('a lock at %s/locks', (prefix) => {
   const lock = `${prefix}/locks/x`;
-  beforeEach(() => void (prefix && cluster.server('orders')));
+  beforeEach(() => {
+    if (prefix) cluster.server('orders');
+  });
 
   test('is never promised beyond atMost, and then expires', async () => {
     expect(await a.request(`POST ${lock}?id=a&atMost=3s`)).toMatchObject({ heldFor: 3 });
@@ -158,10 +160,8 @@ test.each([
 
 test('a lock stays taken for its lockDelay after the sidecar has died', async () => {
   await a.request('POST /locks/x?lockDelay=1m');
-  const from = b.now;
   a.process.crash();
-  expect(await b.request('POST /locks/x?wait=5m')).toMatchObject({ status: 200 });
-  expect(b.now - from).toBeGreaterThan(60_000);
+  expect(await b.request('POST /locks/x?wait=70s')).toMatchObject({ status: 423 });
 });
 
 test('a lockDelay is rejected for a lock server, which cannot keep it', async () => {
