@@ -16,6 +16,8 @@ public class Hold implements AutoCloseable {
     /** Timers stop while the machine sleeps, so the clock is read at least this often. */
     private static final Duration MAX_CHECK_INTERVAL = Duration.ofSeconds(1);
     private static final Duration MIN_RENEWAL_INTERVAL = Duration.ofMillis(50);
+    /** If timeouts shrank with the validity, every response of a slow sidecar would come too late. */
+    private static final Duration MIN_RENEWAL_TIMEOUT = Duration.ofSeconds(5);
     private static final Duration RELEASE_RETRY_PERIOD = Duration.ofSeconds(3);
 
     private final Sidecar sidecar;
@@ -186,7 +188,8 @@ public class Hold implements AutoCloseable {
                 Duration interval = fractionOfValidity(3);
                 if (retrying) Thread.sleep(Durations.min(interval, Sidecar.RETRY_DELAY).toMillis());
                 else update(sidecar.watch(resource, id, interval, interval.plus(fractionOfValidity(6))));
-                if (isValid()) update(sidecar.renew(resource, id, fractionOfValidity(2)));
+                Duration timeout = Durations.max(MIN_RENEWAL_TIMEOUT, fractionOfValidity(2));
+                if (isValid()) update(sidecar.renew(resource, id, timeout));
                 retrying = false;
             } catch (LockLostException e) {
                 lose(e);

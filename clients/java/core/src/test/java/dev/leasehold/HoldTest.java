@@ -79,6 +79,18 @@ class HoldTest {
     }
 
     @Test
+    void aRenewalLateInTheValidityWaitsForASlowSidecar() throws Exception {
+        CompletableFuture<Duration> timeout = new CompletableFuture<>();
+        fixture.intercept.put(Operation.WATCH, request -> Fixture.grant("3"));
+        fixture.intercept.put(Operation.RENEW, request -> {
+            timeout.complete(request.timeout());
+            return FakeSidecar.error(410, "LOST", "the test is over");
+        });
+        lock.acquire();
+        assertTrue(timeout.get().toSeconds() >= 3);
+    }
+
+    @Test
     void aBlockedCallbackDelaysNoOtherNotification() throws Exception {
         CompletableFuture<Void> unblock = new CompletableFuture<>();
         Hold first = lock.acquire();
