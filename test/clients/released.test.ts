@@ -129,9 +129,7 @@ describe.concurrent.each(CASES)('an old %s program with the %s client', (languag
 
     it('reports an invalid LEASEHOLD_URL', async () => {
       const response = await send(start('localhost:1'), 'invoices 0s 30s');
-      // The package's ValueError also has a status, which the program prints instead of the message.
-      const released = "LEASEHOLD_URL must begin with http://, not 'localhost:1'";
-      expect(response).toBe(`error ${version === 'released' ? released : '400'}`);
+      expect(response).toBe("error LEASEHOLD_URL must begin with http://, not 'localhost:1'");
     });
   }
 

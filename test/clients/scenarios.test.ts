@@ -319,8 +319,9 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
   it('without a sidecar, calls fail with advice instead of reporting a busy lock', async () => {
     await using own = await start();
     const name = unique('unavailable');
-    await own.driver.ok('acquire', { h: 'held', name: unique('held'), wait });
+    await own.driver.ok('acquire', { h: 'held', name: unique('held'), wait, hold });
     await own.setUnavailable(true);
+    await own.driver.ok('release', { h: 'held' });
     const calls = [
       own.driver.call('acquire', { h: 'a', name, wait: 300 }),
       own.driver.call('try', { h: 'b', name }),
@@ -331,7 +332,6 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
       expect(response).toMatchObject({ outcome: 'unavailable' });
       expect(response.message).toContain('leasehold sidecar');
     }
-    await own.driver.ok('release', { h: 'held' });
     await own.setUnavailable(false);
     await own.driver.ok('acquire', { h: 'd', name, wait });
   });
