@@ -11,15 +11,15 @@ interface Deployment {
   };
 }
 
-/** Replaces all three Pods of a Deployment, and waits until that has been done. */
-export async function rollOut(world: World, deployment: string): Promise<void> {
+/** Replaces all Pods of a Deployment, and waits until that has been done. */
+export async function rollOut(world: World, deployment: string, size = 3): Promise<void> {
   const path = `${world.path('/apis/apps/v1', 'deployments')}/${deployment}`;
   const annotations = { version: '2' };
   await world.client.expect('PATCH', path, { spec: { template: { metadata: { annotations } } } });
   await eventually('an end of the update', async () => {
     const { metadata, status } = await world.client.expect<Deployment>('GET', path);
     const { observedGeneration, replicas, updatedReplicas, availableReplicas } = status;
-    const isDone = [replicas, updatedReplicas, availableReplicas].every((count) => count === 3);
+    const isDone = [replicas, updatedReplicas, availableReplicas].every((count) => count === size);
     return observedGeneration === metadata.generation && isDone;
   });
 }

@@ -11,14 +11,14 @@ import { join } from 'node:path';
 import { findKubectl } from '../cluster/binaries.ts';
 import { ClusterProcessError, ClusterUnavailableError } from '../cluster/errors.ts';
 import { type Builder, findDaemonlessBuilder } from '../cluster/image/builder.ts';
-import { buildProjectImage, buildPythonImage } from '../cluster/image/project.ts';
+import { buildClientsImage, buildProjectImage } from '../cluster/image/project.ts';
 import { startNode } from '../cluster/node/node.ts';
 import { findHostPrograms } from '../cluster/node/packages.ts';
 import { type Surroundings, surroundingsVariable } from './surroundings.ts';
 
 const image = 'leasehold.test/leasehold:e2e';
 const publicPython = 'docker.io/library/python:3-slim';
-const localPython = 'leasehold.test/python:e2e';
+const clientsImage = 'leasehold.test/clients:e2e';
 /** As docs/install.md has it: unpacked. */
 const mostMegabytes = 200;
 /** Once interrupted, this cleans up and ends. */
@@ -49,18 +49,19 @@ async function start(
   await findHostPrograms();
   const builder = await findDaemonlessBuilder();
   const archive = await buildImage(builder, directory);
-  const pythonArchive = join(directory, 'python.tar');
-  await buildPythonImage(builder, localPython);
-  await builder.save(localPython, pythonArchive);
+  const clientsArchive = join(directory, 'clients.tar');
+  await buildClientsImage(builder, clientsImage);
+  await builder.save(clientsImage, clientsArchive);
   const node = await startNode();
   ends.defer(() => node.stop());
   await node.importImage(archive);
-  await node.importImage(pythonArchive);
+  await node.importImage(clientsArchive);
   const { cluster, podLogs, kubelet } = node;
   return {
     kubeconfig: cluster.kubeconfigPath,
     image,
-    python: localPython,
+    python: clientsImage,
+    clients: clientsImage,
     node: { kubelet: await kubelet.processIds(), podLogs },
   };
 }

@@ -1,7 +1,8 @@
-import { readFile } from 'node:fs/promises';
+import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { load } from 'js-yaml';
-import { test } from 'vitest';
+import { expect, test } from 'vitest';
+import { LANGUAGES } from '../clients/languages.ts';
 import { installOperator } from './operator.ts';
 import { rollOut } from './rollout.ts';
 import { expectApart, turnsIn } from './succession.ts';
@@ -18,42 +19,69 @@ interface Patch {
   };
 }
 
-/** A Python program with such a sidecar, in three Pods. */
-async function installPython(): Promise<void> {
-  const { image, python } = world().surroundings;
-  const [leasehold, program, patch] = await Promise.all([
-    readFile(join(root, 'clients/python/leasehold.py'), 'utf8'),
-    readFile(join(import.meta.dirname, 'app/shared.py'), 'utf8'),
-    readFile(join(root, 'deploy/sidecar/container.yaml'), 'utf8'),
-  ]);
-  await world().create('/api/v1', 'configmaps', {
-    metadata: { name: 'program' },
-    data: { 'leasehold.py': leasehold, 'shared.py': program },
-  });
+/** Runs a program in another language with such a sidecar. */
+async function deploy(
+  name: string,
+  replicas: number,
+  main: object,
+  volumes: readonly object[] = [],
+): Promise<void> {
+  const patch = await readFile(join(root, 'deploy/sidecar/container.yaml'), 'utf8');
   const [sidecar] = (load(patch) as Patch).spec.template.spec.initContainers;
-  const labels = { app: 'invoices' };
+  const labels = { app: name };
   // The container that the test kills.
   const annotations = { 'kubectl.kubernetes.io/default-container': sidecar.name };
-  const main = {
-    ...{ name: 'invoices', image: python, command: ['python3', '/program/shared.py'] },
-    volumeMounts: [{ name: 'program', mountPath: '/program' }],
-  };
   await world().create('/apis/apps/v1', 'deployments', {
-    metadata: { name: 'invoices' },
+    metadata: { name },
     spec: {
-      replicas: 3,
+      replicas,
       selector: { matchLabels: labels },
       template: {
         metadata: { labels, annotations },
         spec: {
           serviceAccountName: 'application',
-          initContainers: [{ ...sidecar, image }],
-          containers: [main],
-          volumes: [{ name: 'program', configMap: { name: 'program' } }],
+          initContainers: [{ ...sidecar, image: world().surroundings.image }],
+          containers: [{ name, ...main }],
+          volumes,
         },
       },
     },
   });
+}
+
+/** A Python program in three Pods. It gets the package from a ConfigMap, so any image with Python will do. */
+async function installPython(): Promise<void> {
+  const directory = join(root, 'clients/python/leasehold');
+  const modules = (await readdir(directory)).filter((file) => file.endsWith('.py'));
+  const data: Record<string, string> = {
+    'shared.py': await readFile(join(import.meta.dirname, 'app/shared.py'), 'utf8'),
+  };
+  for (const file of modules) data[file] = await readFile(join(directory, file), 'utf8');
+  await world().create('/api/v1', 'configmaps', { metadata: { name: 'program' }, data });
+  const items = [
+    { key: 'shared.py', path: 'shared.py' },
+    ...modules.map((key) => ({ key, path: `leasehold/${key}` })),
+  ];
+  const main = {
+    image: world().surroundings.python,
+    command: ['python3', '/program/shared.py'],
+    env: [{ name: 'PYTHONPATH', value: '/program' }],
+    volumeMounts: [{ name: 'program', mountPath: '/program' }],
+  };
+  await deploy('invoices', 3, main, [{ name: 'program', configMap: { name: 'program', items } }]);
+}
+
+/** Waits for the end of every hold that has begun so far, and checks that none of them overlap. */
+async function expectNoOverlap(): Promise<void> {
+  const { story } = world();
+  const fences = new Set(story.told('holds').map(({ fence }) => fence));
+  // Each Pod has its own log stream, and some streams lag.
+  await story.until(
+    'the end of each hold',
+    ({ event, fence }) => event === 'held' && fences.has(fence),
+    fences.size,
+  );
+  expectApart(turnsIn(world(), 'holds', 'held').filter(([fence]) => fences.has(fence)));
 }
 
 test('Python programs with sidecars share a lock with Node, through a rolling update and a kill', async () => {
@@ -82,12 +110,42 @@ test('Python programs with sidecars share a lock with Node, through a rolling up
     (line) => isOfNew(line) && line.pod === victim && line.at > killedAt,
   );
 
-  const fences = new Set(story.told('holds').map(({ fence }) => fence));
-  // Each Pod tells by a stream of its own, some later than others.
-  await story.until(
-    'the end of each hold',
-    ({ event, fence }) => event === 'held' && fences.has(fence),
-    fences.size,
+  await expectNoOverlap();
+});
+
+test('Python, Go, Java and Node share one lock and one job through a rolling update', async (context) => {
+  const { story, surroundings } = world();
+  context.skip(
+    surroundings.clients === undefined,
+    'only the local node has the image with the drivers',
   );
-  expectApart(turnsIn(world(), 'holds', 'held').filter(([fence]) => fences.has(fence)));
+  for (const language of LANGUAGES) {
+    await deploy(language, 1, {
+      image: surroundings.clients,
+      command: [`/drivers/${language}/driver`, 'share'],
+    });
+  }
+  await world().runDeployment('node', 'share', 1);
+  const deployments = [...LANGUAGES, 'node'];
+  const untilAllHaveWorked = async (except: readonly string[]): Promise<void> => {
+    for (const name of deployments) {
+      for (const event of ['held', 'ran']) {
+        await story.until(
+          `"${event}" from ${name}`,
+          (line) =>
+            line.event === event && line.pod.startsWith(`${name}-`) && !except.includes(line.pod),
+        );
+      }
+    }
+  };
+  await untilAllHaveWorked([]);
+
+  const oldPods = (await Promise.all(deployments.map((name) => world().pods(name)))).flat();
+  await Promise.all(deployments.map((name) => rollOut(world(), name, 1)));
+  await story.untilEnded(oldPods);
+  await untilAllHaveWorked(oldPods);
+
+  await expectNoOverlap();
+  const ticks = story.told('ran').map(({ tick }) => tick);
+  expect(ticks).toEqual([...new Set(ticks)]);
 });

@@ -13,6 +13,8 @@ export interface Line {
   readonly pid: number;
   readonly ppid: number;
   readonly fence?: string;
+  /** The scheduled time of a job's run, in milliseconds since 1970. */
+  readonly tick?: number;
   readonly session?: string;
   readonly lock?: string;
   readonly valid?: boolean;

@@ -14,6 +14,8 @@ export interface Surroundings {
   readonly image: string;
   /** An image with Python, which the nodes have, or can pull. */
   readonly python: string;
+  /** An image with the drivers of test/clients. Only the local node has it. */
+  readonly clients?: string;
   /** On the local node alone: what others cannot do to theirs. */
   readonly node?: {
     /** Frozen together, and woken together. */

@@ -1,5 +1,7 @@
-import { readFile } from 'node:fs/promises';
+import { copyFile, mkdtempDisposable, readFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { buildDriver, LANGUAGES } from '../../clients/languages.ts';
 import type { Builder } from './builder.ts';
 import { localBases, localNodeImage } from './localBases.ts';
 
@@ -20,9 +22,12 @@ export async function buildProjectImage(builder: Builder, tag: string): Promise<
   });
 }
 
-/** Builds an image with Python, after that of this project, whose base it has. */
-export async function buildPythonImage(builder: Builder, tag: string): Promise<void> {
+/** Builds an image with Python, Java and `/drivers/LANGUAGE/driver`. It needs the base of the project's image. */
+export async function buildClientsImage(builder: Builder, tag: string): Promise<void> {
+  await using context = await mkdtempDisposable(join(tmpdir(), 'leasehold-clients-image-'));
+  const directory = context.path;
+  await Promise.all(LANGUAGES.map((language) => buildDriver(language, join(directory, 'drivers'))));
+  await copyFile(join(import.meta.dirname, 'clients.Dockerfile'), join(directory, 'Dockerfile'));
   const base = isWithoutRegistries ? { NODE_IMAGE: localNodeImage } : {};
-  const file = 'python.Dockerfile';
-  await builder.build({ tag, directory: import.meta.dirname, file, arguments: base });
+  await builder.build({ tag, directory, arguments: base });
 }

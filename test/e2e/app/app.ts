@@ -6,7 +6,7 @@
  *   turns  takes a lock ten times, and leads between
  *   serve  stands for an election whose leader a Service reaches, and serves on for a while when told to end
  *   load   asks the URL in the environment a hundred times a second until it is told to end
- *   share  takes a lock that programs in other languages want too, until it is told to end
+ *   share  takes a lock and runs a job that programs in other languages want too, until it is told to end
  *   orders takes hundreds of locks a second from the lock server of that name, and keeps one, until it is told to end
  */
 import { createServer } from 'node:http';
@@ -139,6 +139,7 @@ async function share(): Promise<void> {
   const ending = new AbortController();
   const isEnding = (): boolean => ending.signal.aborted;
   process.once('SIGTERM', () => ending.abort());
+  const ticking = shareJob(ending.signal);
   while (!isEnding()) {
     try {
       await leasehold.lock('shared').run(async ({ fence }) => {
@@ -151,8 +152,20 @@ async function share(): Promise<void> {
     }
     await rest();
   }
+  await ticking;
   await leasehold.close();
   process.exit(0);
+}
+
+/** Polls like the programs in other languages, so that each of them wins some ticks. */
+async function shareJob(ending: AbortSignal): Promise<void> {
+  const job = leasehold.job('shared-job', { every: '2s', atMost: '30s' });
+  while (!ending.aborted) {
+    await job
+      .tryRun(({ tick }) => tell('ran', { tick: tick.getTime() }))
+      .catch((error: unknown) => tell('failed', { error: String(error) }));
+    await new Promise((resolve) => setTimeout(resolve, 200));
+  }
 }
 
 function rest(): Promise<void> {

@@ -1,4 +1,0 @@
-# For programs that are not of Node, on the base of the project's own build.
-ARG NODE_IMAGE=docker.io/library/node:24-trixie-slim
-FROM ${NODE_IMAGE}
-RUN apt-get update && apt-get install --yes --no-install-recommends python3
