@@ -28,11 +28,11 @@ async function start(
   resource: string,
   { expires = false, ignoresAbort = false }: ProgramOptions = {},
 ): Promise<Program> {
-  const { cluster, namespace, file, waiters } = fixture();
+  const { cluster, namespace, file } = fixture();
   const proxy = await FaultProxy.start([Number(new URL(cluster.url).port)]);
   const kubeconfig = await readFile(cluster.kubeconfigPath, 'utf8');
   const url = `https://127.0.0.1:${String(proxy.port)}`;
-  const waitersBefore = await waiters(LOCK);
+  const waitersBefore = await fixture().waiters(LOCK);
   const flags = ['-n', namespace, '--ttl', expires ? '10s' : '10m'];
   const command = Command.start(
     ['exec', LOCK, ...flags, '--', 'sh', '-c', script(resource, ignoresAbort)],
@@ -47,7 +47,7 @@ async function start(
     .then(([, fence = '', overlaps]) => ({ fence: BigInt(fence), overlaps: overlaps === 'true' }));
   await eventually(
     'the command to start or to wait',
-    async () => command.output !== '' || (await waiters(LOCK)) > waitersBefore,
+    async () => command.output !== '' || (await fixture().waiters(LOCK)) > waitersBefore,
   );
   return {
     started,

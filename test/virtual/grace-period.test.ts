@@ -55,12 +55,12 @@ async function contendedOnServer() {
     stop: stopped.resolve,
     deleteSession: () => editSession('DELETE', ''),
     revokeSession: () => editSession('PATCH', '{"spec":{"holderIdentity":""}}'),
-    async expire() {
+    expire: async () => {
       a.disconnect();
       await cluster.settled(firstAbort(signal));
       a.reconnect();
     },
-    async holdersAfter(duration: number) {
+    holdersAfter: async (duration: number) => {
       await cluster.advance(duration);
       return cluster.holders('x', ON_SERVER);
     },

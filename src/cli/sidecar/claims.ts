@@ -123,7 +123,7 @@ export class Claims {
  * Whether the id could come from a random generator, such as `$RANDOM$RANDOM`, hex, a UUID, base32 or base64. Words and
  * small numbers, such as `nightly` or `worker-1`, cannot.
  */
-export function looksRandom(id: string): boolean {
+function looksRandom(id: string): boolean {
   if (id.length >= 16 && /[a-z]/.test(id) && /[A-Z]/.test(id)) return true;
   return id
     .split(/[-_]/)

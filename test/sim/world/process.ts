@@ -19,7 +19,7 @@ import type { Leadership } from '../../../src/election/term.ts';
 import type { StatusReader } from '../../../src/formats/status.ts';
 import { statusReader } from '../../../src/inspect/status-reader.ts';
 import { leaseApi, type LeaseApi } from '../../../src/lease/lease-api.ts';
-import type { Held, Hold } from '../../../src/lock/held.ts';
+import { Hold, type Held } from '../../../src/lock/held.ts';
 import { LockServer } from '../../../src/lock-server/client/lock-server.ts';
 import { seldomRenewed, Service } from '../../../src/lock-server/client/service.ts';
 import type { Host as ServingHost } from '../../../src/lock-server/server/partition-host.ts';
@@ -342,15 +342,15 @@ export class VirtualProcess {
    * @param ttl - milliseconds; a lower bound of the TTL for which others count the hold
    */
   holds(held: Held, claim: Claim, ttl = this.#ttl): void {
-    const hold = held as Hold;
+    if (!(held instanceof Hold)) throw new TypeError('a reentrant hold cannot be tracked');
     const release = held.release.bind(held);
     held.release = () => {
-      if (hold.loss) this.#world.invariants.ended(claim);
+      if (held.loss) this.#world.invariants.ended(claim);
       else this.stopsWorking(held);
       return release();
     };
     this.claim(held, claim);
-    this.#world.check(() => this.#world.margins.started(claim, this.#protection(hold, ttl)));
+    this.#world.check(() => this.#world.margins.started(claim, this.#protection(held, ttl)));
   }
 
   /** No work runs under this hold any more. */
