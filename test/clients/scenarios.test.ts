@@ -288,8 +288,8 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
     const first = await enter('job', job);
     await first.finish();
     await backend.nextTick(job.name);
-    const h = unique('h');
     const second = await eventually('the next tick', () => {
+      const h = unique('h');
       const skipped = driver.ok('job', { h, ...job }).then(() => undefined);
       return Promise.race([driver.ok('started', { h }), skipped]);
     });

@@ -248,10 +248,11 @@ class AsyncDriver(Driver):
         outcome: Future[Any] = Future()
 
         async def task() -> None:
-            if args is not None:
-                cancel = asyncio.current_task().cancel
-                self.handle(args).cancel.set_result(lambda: self.loop.call_soon_threadsafe(cancel))
             try:
+                if args is not None:
+                    cancel = asyncio.current_task().cancel
+                    canceller = self.handle(args).cancel
+                    canceller.set_result(lambda: self.loop.call_soon_threadsafe(cancel))
                 outcome.set_result(await coroutine)
             except (Exception, asyncio.CancelledError) as error:
                 outcome.set_exception(error)
