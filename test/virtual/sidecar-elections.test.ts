@@ -123,6 +123,18 @@ describe('/leader', () => {
     },
   );
 
+  test('keeps a term that begins between two regular polls until the next one', async () => {
+    const other = cluster.process('other').leasehold.election('x');
+    const term = await cluster.settled(other.acquire());
+    expect(await a.request('GET /leader/x')).toMatchObject({ status: 503 });
+    await cluster.advance('10s');
+    expect(await a.request('GET /leader/x')).toMatchObject({ status: 503 });
+    await cluster.advance('3s');
+    await cluster.settled(term.resign());
+    await cluster.advance('7s');
+    expect(cluster.leader('x')).toBe(a.process.name);
+  });
+
   test('keeps its leader while that polls every 20 s', async () => {
     for (let round = 0; round < 6; round += 1) {
       expect(await a.request('GET /leader/x')).toMatchObject({ status: 200 });

@@ -34,6 +34,20 @@ describe('a DELETE', () => {
     expect(await a.request(`POST /locks/x?id=${ID}`)).toMatchObject({ status: 410 });
   });
 
+  test('cancels a POST only for 30 s', async () => {
+    await a.request(`DELETE /locks/x/${ID}`);
+    await cluster.advance('30s');
+    expect(await a.request(`POST /locks/x?id=${ID}`)).toMatchObject({ status: 200 });
+  });
+
+  test('after a rejected POST does not cancel the next try with that id', async () => {
+    await b.request('POST /locks/x?id=b');
+    expect(await a.request(`POST /locks/x?id=${ID}&wait=0`)).toMatchObject({ status: 423 });
+    await a.request(`DELETE /locks/x/${ID}`);
+    await b.request('DELETE /locks/x/b');
+    expect(await a.request(`POST /locks/x?id=${ID}&wait=0`)).toMatchObject({ status: 200 });
+  });
+
   test('before the POST of a fixed id does not cancel it', async () => {
     await a.request('DELETE /locks/x/nightly');
     expect(await a.request('POST /locks/x?id=nightly')).toMatchObject({ status: 200 });

@@ -8,6 +8,8 @@ import { Refusal } from './refusal.ts';
 const MOST_CLAIMS = 1_000;
 /** How many ids are remembered after their hold, so that a late request does no harm to another one. */
 const MOST_USED = 10_000;
+/** For how long a `DELETE` cancels a `POST` that arrives after it. */
+const CANCELLATION_MS = 30_000;
 
 /** One for all, as it takes time to make an error, and memory to remember its text for each id. */
 const RELEASED = new LeaseholdError(
@@ -19,6 +21,8 @@ const RELEASED = new LeaseholdError(
 interface Ending {
   readonly code: LeaseholdErrorCode;
   readonly message: string;
+  /** When the id may be used again. */
+  readonly until: number;
 }
 
 /** The claims of all programs, by their ids. */
@@ -30,6 +34,8 @@ export class Claims {
   readonly #used = new Map<string, Ending>();
   /** The next one to forget. An iterator that began anew would pass thousands of deleted places each time. */
   readonly #oldest = this.#used.keys();
+  /** Ids whose last `POST` was rejected. A `DELETE` for one of them has overtaken nothing. */
+  readonly #rejected = new Set<string>();
   /** Its reason is why there are no more claims. */
   readonly #closing = new AbortController();
 
@@ -70,7 +76,9 @@ export class Claims {
   async release(id: string, lock: string, failure?: Error): Promise<void> {
     const releasing = this.#claims.has(id) && this.get(id, lock).release(RELEASED, failure);
     // The POST, or a retry of it, may still be on its way. A script with a fixed id may instead clean up before its POST.
-    if (!this.#used.has(id) && looksRandom(id)) this.#remember(id, RELEASED);
+    if (!this.#rejected.has(id) && !this.#endOf(id) && looksRandom(id)) {
+      this.#remember(id, RELEASED, this.#timing.clock.now() + CANCELLATION_MS);
+    }
     await releasing;
   }
 
@@ -99,9 +107,12 @@ export class Claims {
     }
     const claim = new Claim(wish, this.#timing, closing);
     this.#claims.set(id, claim);
+    this.#rejected.delete(id);
     claim.released.addEventListener('abort', () => {
       this.#claims.delete(id);
-      if (claim.wasPromised) this.#remember(id, reasonOf(claim.over));
+      const reason = reasonOf(claim.over);
+      if (claim.wasPromised) this.#remember(id, reason, Infinity);
+      else if (reason !== RELEASED) this.#noteRejection(id);
     });
     return claim;
   }
@@ -109,12 +120,18 @@ export class Claims {
   /** Why the hold of this id is over; undefined if it had none, or that was long ago. */
   #endOf(id: string): LeaseholdError | undefined {
     const ending = this.#used.get(id);
-    return ending && new LeaseholdError(ending.code, ending.message);
+    if (!ending || this.#timing.clock.now() >= ending.until) return undefined;
+    return new LeaseholdError(ending.code, ending.message);
   }
 
-  #remember(id: string, reason: Error): void {
+  #noteRejection(id: string): void {
+    if (this.#rejected.size >= MOST_CLAIMS) this.#rejected.clear();
+    this.#rejected.add(id);
+  }
+
+  #remember(id: string, reason: Error, until: number): void {
     const code = isLeaseholdError(reason) ? reason.code : 'LOST';
-    this.#used.set(id, { code, message: reason.message });
+    this.#used.set(id, { code, message: reason.message, until });
     if (this.#used.size > MOST_USED) this.#used.delete(this.#oldest.next().value ?? id);
   }
 }

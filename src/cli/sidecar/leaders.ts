@@ -12,8 +12,8 @@ const ELECTION_TIMES = { leaseDuration: 15_000, renewDeadline: 10_000, retryPeri
 /** A program that has not asked for so long has perhaps died. */
 const UNASKED_MS = 30_000;
 /**
- * The same while the Pod leads and no program knows it. If such terms lasted, Pods that poll rarely would pass the lead
- * around between their requests, and none of them would ever be told that it leads.
+ * The same while the Pod leads, no program knows it, and none has polled a second time. If such terms lasted, Pods that
+ * poll rarely would pass the lead around between their requests, and none of them would ever be told that it leads.
  */
 const UNREPORTED_TERM_MS = 2_000;
 const MOST_ELECTIONS = 100;
@@ -32,6 +32,7 @@ class Candidacy {
   /** Undefined once the outcome of the first campaign is known. */
   #outcome: Promise<unknown> | undefined;
   #pendingRequests = 0;
+  #firstRequestAt: number | undefined;
   #lastRequestAt = 0;
   #isTermUnreported = false;
   #cancelLeave: () => void = () => undefined;
@@ -70,6 +71,7 @@ class Candidacy {
     } finally {
       this.#pendingRequests -= 1;
       this.#lastRequestAt = this.#clock.now();
+      this.#firstRequestAt ??= this.#lastRequestAt;
       this.#scheduleLeave();
     }
   }
@@ -89,7 +91,9 @@ class Candidacy {
   #scheduleLeave(): void {
     this.#cancelLeave();
     if (this.#pendingRequests > 0 || this.isLeaving) return;
-    const idleMs = this.#isTermUnreported ? UNREPORTED_TERM_MS : UNASKED_MS;
+    // Requests in one burst do not show that the program polls often enough to learn of the term.
+    const isPolled = this.#lastRequestAt - (this.#firstRequestAt ?? Infinity) > UNREPORTED_TERM_MS;
+    const idleMs = this.#isTermUnreported && !isPolled ? UNREPORTED_TERM_MS : UNASKED_MS;
     const delay = Math.max(0, this.#lastRequestAt + idleMs - this.#clock.now());
     this.#cancelLeave = this.#clock.schedule(delay, () => this.leave());
   }
