@@ -7,6 +7,7 @@ import os
 from functools import lru_cache
 from typing import Mapping
 
+from ._claim import logger
 from ._election import Election
 from ._errors import invalid
 from ._http import HttpTransport, Transport
@@ -159,9 +160,14 @@ def lock(
 
     Other keywords are sent as parameters of the sidecar, such as `permits=4` or `mode="read"`.
     A caller that holds the lock gets a further permit or read lock only if it need not wait.
+    Unlike elsewhere, a `hold` of 1000 or more without a unit is in milliseconds.
     """
+    if "id" in parameters:
+        raise invalid("id cannot be given: two callers with the same id would both hold the lock")
     # Released programs pass `hold` through to the sidecar, which counts bare numbers as ms.
     if str(hold).isdigit() and int(str(hold)) >= 1000:
+        if not isinstance(hold, str):
+            logger.warning("hold=%s of lock %r is read as milliseconds: give a unit", hold, name)
         hold = f"{hold}ms"
     query = _lock_query(at_most, lock_delay, hold, None if isinstance(metadata, str) else metadata)
     if isinstance(metadata, str):

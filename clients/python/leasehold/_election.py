@@ -13,7 +13,7 @@ from ._errors import LockLost
 from ._event import Event
 from ._held import Held
 from ._process import current_process, start_thread
-from ._resource import Resource, acquire, acquire_async, is_held_by_caller, reentrant
+from ._resource import Resource, acquire, acquire_async, holds_of_caller, reentrant
 from ._scope import Interrupter, Scoped
 from ._status import Status, parse_status
 from ._threads import in_thread
@@ -108,7 +108,7 @@ class Election(Scoped):
 
     def _new_claim(self) -> Claim:
         claim = self._resource.new_claim()
-        if is_held_by_caller(claim):
+        if holds_of_caller(claim):
             raise reentrant(self.name)
         return claim
 

@@ -59,6 +59,8 @@ class Held:
         # The first entry is the outcome: None for a release, or the loss. Appending is atomic.
         self._endings: list[LockLost | None] = []
         self._released = False
+        # The thread of a blocking acquire; None for asyncio.
+        self._thread: int | None = None
         self._last_error: LeaseholdError | None = None
         self._apply(grant)
 
@@ -82,6 +84,7 @@ class Held:
         await self._exit_async(None)
 
     def __enter__(self) -> Self:
+        self._add_to_context()
         return self
 
     def __exit__(
@@ -93,6 +96,7 @@ class Held:
         self._exit(error)
 
     async def __aenter__(self) -> Self:
+        self._add_to_context()
         return self
 
     async def __aexit__(
@@ -112,9 +116,15 @@ class Held:
     def _start(self) -> None:
         """Registers the hold with the caller's context, and starts renewing it."""
         self.check()
-        _context.set((*context_holds(), self))
+        self._add_to_context()
         self._claim.transport.subscribe(self._claim.id, self._refresh)
         _call_later(self._claim.process, self._start_keepalive)
+
+    def _add_to_context(self) -> None:
+        """Another task may have acquired the hold, such as that of `asyncio.wait_for`."""
+        holds = context_holds()
+        if self not in holds:
+            _context.set((*holds, self))
 
     def _exit(self, error: BaseException | None) -> None:
         """Releases the hold. An error of the work takes precedence over `LockLost`."""

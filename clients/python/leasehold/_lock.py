@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+import threading
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
@@ -10,7 +11,7 @@ from ._claim import Claim
 from ._decorator import F, decorate
 from ._errors import LockTimeout
 from ._held import Held
-from ._resource import Resource, acquire, acquire_async, is_held_by_caller, reentrant
+from ._resource import Resource, acquire, acquire_async, holds_of_caller, reentrant
 from ._scope import Scoped
 from ._status import Status, parse_status
 from ._threads import in_thread
@@ -99,14 +100,15 @@ class Lock(Scoped):
     def _prepare(self, wait: Duration | EllipsisType | None) -> tuple[Claim, float]:
         seconds = self._wait if wait is ... else wait_seconds(wait)
         claim = self._resource.new_claim()
-        if not is_held_by_caller(claim):
-            return claim, seconds
-        if not self._nestable:
+        holds = holds_of_caller(claim)
+        if holds and not self._nestable:
             raise reentrant(self.name)
-        return claim, 0
+        # Released programs start threads under a lock that then wait for the same lock.
+        waits_for_itself = any(held._thread in (None, threading.get_ident()) for held in holds)
+        return claim, 0 if waits_for_itself else seconds
 
     def _explain_timeout(self, claim: Claim) -> None:
-        if self._wait > 0 and is_held_by_caller(claim):
+        if self._wait > 0 and holds_of_caller(claim):
             raise reentrant(self.name) from None
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import threading
 from contextlib import suppress
 from dataclasses import dataclass
 from typing import Callable, Mapping, TypeVar
@@ -55,8 +56,9 @@ class Resource:
         return f"{prefix}/{collection}/{quote(self.name, safe='')}"
 
 
-def is_held_by_caller(claim: Claim) -> bool:
-    return any(held._claim.key == claim.key and held.valid for held in context_holds())
+def holds_of_caller(claim: Claim) -> list[Held]:
+    """Returns the valid holds of this lock that the caller has, or has inherited."""
+    return [held for held in context_holds() if held._claim.key == claim.key and held.valid]
 
 
 def reentrant(name: str) -> ReentrantError:
@@ -72,6 +74,7 @@ def acquire(claim: Claim, wait: float, hold_class: type[H]) -> H:
     held = None
     try:
         held = hold_class(claim, claim.acquire(wait))
+        held._thread = threading.get_ident()
         held._start()
     except BaseException as error:
         if held is not None:

@@ -119,7 +119,9 @@ class Scoped(ABC):
         if len(blocks) > 1:
             holds = context_holds()
             in_frame = [block for block in blocks if block.frame is frame]
-            blocks = in_frame or [block for block in blocks if block.held in holds]
+            in_context = [block for block in blocks if block.held in holds]
+            # A hold that was released early is in no context, and leaving its block sends nothing.
+            blocks = in_frame or in_context or [block for block in blocks if block.held._released]
         if not blocks:
             raise RuntimeError(
                 "this thread or task did not enter the block: "

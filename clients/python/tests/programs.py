@@ -171,9 +171,10 @@ def gevent_thread_pool():
 def stop_from_a_signal_handler():
     follower = client.election(lock.name)
     signal.signal(signal.SIGALRM, lambda *_: follower.stop())
-    with in_background(client.election(lock.name).acquire).result(TIMEOUT):
-        signal.setitimer(signal.ITIMER_REAL, 0.05)
-        follower.run(lambda _: sys.exit("two leaders"))
+    leader = in_background(client.election(lock.name).acquire).result(TIMEOUT)
+    signal.setitimer(signal.ITIMER_REAL, 0.05)
+    follower.run(lambda _: sys.exit("two leaders"))
+    leader.release()
 
 
 if __name__ == "__main__":

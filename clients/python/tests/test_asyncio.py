@@ -69,9 +69,10 @@ def test_a_cancelled_waiter_leaves_the_queue(client, name):
         with pytest.raises(asyncio.CancelledError):
             await waiter
 
-    with in_background(lock.acquire).result(TIMEOUT):
-        asyncio.run(main())
-        assert not lock.has_waiter()
+    rival = in_background(lock.acquire).result(TIMEOUT)
+    asyncio.run(main())
+    assert not lock.has_waiter()
+    rival.release()
 
 
 def test_a_grant_that_crosses_a_cancellation_is_released(fake):
@@ -114,3 +115,15 @@ def test_a_task_that_the_holder_awaits_does_not_wait_for_the_holder(fake):
 
     with pytest.raises(leasehold.ReentrantError):
         asyncio.run(main())
+
+
+def test_a_hold_that_another_task_acquired_belongs_to_the_task_that_enters_it(fake):
+    lock = fake.lock("x", wait=0)
+
+    async def main():
+        async with await asyncio.ensure_future(lock.acquire_async()) as held:
+            assert leasehold.current() is held
+            with pytest.raises(leasehold.ReentrantError):
+                await lock.acquire_async()
+
+    asyncio.run(main())

@@ -172,3 +172,30 @@ def test_the_module_function_nests_only_if_it_need_not_wait(client, name):
             leasehold.lock(name, None, permits="2").acquire()
         with pytest.raises(leasehold.LockTimeout):
             leasehold.lock(name, "0", permits="2").acquire()
+
+
+def test_a_fixed_id_is_rejected(fake):
+    with pytest.raises(leasehold.InvalidArgument, match="id cannot be given"):
+        leasehold.lock("x", id="nightly")
+
+
+def test_a_large_numeric_hold_is_reported_as_milliseconds(fake, caplog):
+    leasehold.lock("x", hold=3600)
+    assert "read as milliseconds" in caplog.text
+
+
+def test_a_thread_that_inherits_the_context_of_a_holder_waits_for_the_lock(fake):
+    lock = leasehold.lock("x", wait=TIMEOUT)
+    with lock:
+        context = contextvars.copy_context()
+        waiter = in_background(lambda: context.run(lock.acquire))
+        eventually(lambda: waiter.done() or lock.status().waiting)
+    waiter.result(TIMEOUT).release()
+
+
+def test_an_exit_stack_leaves_its_block_after_an_early_release(fake):
+    lock, rival = fake.lock("x"), contextvars.Context()
+    with ExitStack() as stack:
+        stack.enter_context(lock).release()
+        rival_hold = rival.run(lock.__enter__)
+    assert rival_hold.valid
