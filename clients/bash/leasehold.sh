@@ -13,7 +13,8 @@
 # 70 it refuses, 76 others held the lock during the whole wait, 79 the lock was lost.
 #
 # The lock is released only when no child of the command runs any more. Children that outlive the
-# command get SIGTERM after one second, and SIGKILL after two.
+# command get SIGTERM after one second, and SIGKILL after two. A child escapes if it calls setsid, or
+# if it both leaves the process group and clears its environment.
 #
 # SIGHUP, SIGINT and SIGTERM to the calling script go to the command. After the release, the script
 # receives the signal too: its own trap runs, or it ends.

@@ -362,7 +362,7 @@ export class VirtualProcess {
   }
 
   /** Returns a check of whether the hold is valid or within its margin, which ends a TTL after the last renewal was sent. */
-  #protection(hold: Hold, ttl: number): () => boolean {
+  #protection(hold: Pick<Hold, 'entry' | 'loss' | 'signal'>, ttl: number): () => boolean {
     const { time, processes } = this.#world;
     let { validUntil } = hold.entry;
     const update = (): void => void (validUntil = Math.max(validUntil, hold.entry.validUntil));
