@@ -32,7 +32,7 @@ it.each([true, false])(
     expect(message).toMatch(/24 digits .* exceed 64 bits/);
     expect(remedy).toContain('numeric(30)');
     expect(data).toEqual({
-      resourceVersion: String(server.handler.store.revision),
+      resourceVersion: String(server.handler.store.version),
       fitsInt64: false,
     });
   },

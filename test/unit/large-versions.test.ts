@@ -1,4 +1,8 @@
+import { mkdtempDisposable, readFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { loadState, StateFile } from '../../src/testing/api-server/state-file.ts';
 import { ApiServer, TestCluster, type ApiServerState } from '../../src/testing/index.ts';
 import { LARGE_VERSION } from '../large-version.ts';
 import { LEASES, Served } from './api-server-served.ts';
@@ -29,15 +33,23 @@ describe('the embedded API server at a 19-digit resourceVersion', () => {
   it('saves its exact version as JSON, and never goes back to a lower one', async () => {
     await using first = await ApiServer.start(options);
     const state = JSON.parse(JSON.stringify(first.state())) as ApiServerState;
-    expect(state.format).toBe(2);
     await using second = await ApiServer.start({ state, initialResourceVersion: 5n });
-    expect(second.handler.store.revision).toBe(first.handler.store.revision);
+    expect(second.handler.store.version).toBe(first.handler.store.version);
   });
 
-  it('still saves small versions in format 1', async () => {
-    await using server = await ApiServer.start();
-    const revision = Number(server.handler.store.revision);
-    expect(server.state()).toMatchObject({ format: 1, store: { revision } });
+  it.each([
+    [1n, 1],
+    [LARGE_VERSION, 2],
+  ])('writes the state file of version %s in format %i, and reads it', async (version, format) => {
+    await using directory = await mkdtempDisposable(join(tmpdir(), 'leasehold-state-'));
+    const path = join(directory.path, 'state.json');
+    await using first = await ApiServer.start({ initialResourceVersion: version });
+    const file = new StateFile(path, () => first.state(), console.error);
+    file.touch();
+    await file.save();
+    expect(JSON.parse(await readFile(path, 'utf8'))).toMatchObject({ format });
+    await using second = await ApiServer.start({ state: await loadState(path) });
+    expect(second.handler.store.version).toBe(first.handler.store.version + 1_000n);
   });
 });
 

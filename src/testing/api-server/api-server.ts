@@ -15,8 +15,7 @@ import { podBinding } from './tokens.ts';
 
 /** The complete state of a server, as a value that JSON can hold. Another server can continue with it. */
 export interface ApiServerState {
-  /** 2 if the resourceVersions exceed 2^53. Releases that would round them reject that format. */
-  readonly format: 1 | 2;
+  readonly format: 1;
   /** @hidden */
   readonly store: StoreState;
   /** @hidden */
@@ -176,8 +175,8 @@ export class ApiServer implements AsyncDisposable {
    * Drops the history up to a version; the default is the current one. Watches, lists and continue
    * tokens from before it get a 410, as after a compaction of etcd.
    */
-  compact(resourceVersion?: number | bigint | string): void {
-    this.handler.store.compact(resourceVersion === undefined ? undefined : BigInt(resourceVersion));
+  compact(resourceVersion?: number): void {
+    this.handler.store.compact(resourceVersion);
   }
 
   /** Cuts one client or all clients off until the returned function is called. */
@@ -187,8 +186,7 @@ export class ApiServer implements AsyncDisposable {
 
   /** The state for {@link ApiServer.start}, on the same port or another one. */
   state(): ApiServerState {
-    const store = this.handler.store.state();
-    return { format: typeof store.revision === 'number' ? 1 : 2, store, ...this.#secrets };
+    return { format: 1, store: this.handler.store.state(), ...this.#secrets };
   }
 
   /** Closes all connections. `state` still works. */

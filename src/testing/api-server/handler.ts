@@ -168,7 +168,7 @@ export class ApiHandler {
 
   #get({ query }: Call, route: Route, as: Representation): Result {
     const asked = parseVersion(query.get('resourceVersion') ?? '');
-    if (asked > this.store.revision) throw versionTooLarge(asked, this.store.revision);
+    if (asked > this.store.version) throw versionTooLarge(asked, this.store.version);
     return { status: 200, body: this.#shown(this.#existing(route), as) };
   }
 

@@ -50,8 +50,8 @@ export function select(
 export function selected(store: Store, selection: Selection, revision: bigint): KubeObject[] {
   const { key, prefix, resource } = selection;
   const { storage } = resource;
-  if (key === undefined || revision !== store.revision) {
-    return store.listAt(revision, storage, prefix);
+  if (key === undefined || revision !== store.version) {
+    return store.listAtVersion(revision, storage, prefix);
   }
   const object = store.get(storage, key);
   return object ? [object] : [];
@@ -72,7 +72,7 @@ export function list({ store }: Context, selection: Selection, options: ListOpti
   if (from && options.resourceVersion !== '' && options.resourceVersion !== '0') {
     throw badRequest('specifying resource version is not allowed when using continue');
   }
-  if (from && from.revision > 0 && from.revision < store.compacted) {
+  if (from && from.revision > 0 && from.revision < store.compactedVersion) {
     // The answer also says how to continue.
     const next = { continue: writeToken({ revision: -1n, after: from.after }) };
     throw new StatusError(410, 'Expired', CONTINUE_EXPIRED, undefined, next);
@@ -105,12 +105,12 @@ function wantedRevision(store: Store, options: ListOptions): bigint {
   const asked = parseVersion(options.resourceVersion, (why) =>
     badRequest(`invalid resource version: ${why}`),
   );
-  if (asked > store.revision) throw versionTooLarge(asked, store.revision);
+  if (asked > store.version) throw versionTooLarge(asked, store.version);
   const isExact =
     options.resourceVersionMatch === 'Exact' ||
     (options.resourceVersionMatch === '' && options.limit > 0 && asked > 0);
-  if (!isExact) return store.revision;
-  if (asked < store.compacted) {
+  if (!isExact) return store.version;
+  if (asked < store.compactedVersion) {
     throw expired('The resourceVersion for the provided list is too old.');
   }
   return asked;

@@ -15,7 +15,10 @@ export interface StoreEvent {
   readonly storage: string;
   /** `namespace/name`, or only the name. */
   readonly key: string;
-  readonly revision: bigint;
+  /** Rounded above 2^53. */
+  readonly revision: number;
+  /** @internal The exact revision. */
+  readonly version: bigint;
   /** The object after the change. For a deletion, its last state with the version of the deletion. */
   readonly object: KubeObject;
   /** The object before the change. */
@@ -24,14 +27,20 @@ export interface StoreEvent {
 
 /** The content of a store as JSON, with which another store can continue. */
 export interface StoreState {
-  /** A decimal string if a JSON number cannot hold it exactly. */
-  readonly revision: number | string;
+  readonly revision: number;
+  /** In decimal. Present only if `revision` is rounded, which happens above 2^53. */
+  readonly exactRevision?: string;
   readonly objects: Readonly<Record<string, readonly KubeObject[]>>;
 }
 
 /** Converts a revision to the form that it has in a {@link StoreState}. */
-export function revisionToJson(revision: bigint): number | string {
-  return revision <= Number.MAX_SAFE_INTEGER ? Number(revision) : String(revision);
+export function revisionToJson(exact: bigint): Pick<StoreState, 'revision' | 'exactRevision'> {
+  const revision = Number(exact);
+  return Number.isSafeInteger(revision) ? { revision } : { revision, exactRevision: String(exact) };
+}
+
+export function revisionFromJson({ revision, exactRevision }: StoreState): bigint {
+  return BigInt(exactRevision ?? revision);
 }
 
 interface Collection {
@@ -65,7 +74,7 @@ export class Store {
    */
   constructor(historyLimit: number, state?: StoreState, initialRevision = 1n) {
     this.#historyLimit = historyLimit;
-    const restored = BigInt(state?.revision ?? 1);
+    const restored = state ? revisionFromJson(state) : 1n;
     this.#revision = restored > initialRevision ? restored : initialRevision;
     // The history before the first revision is unknown.
     this.#compacted = this.#revision > 1n ? this.#revision : 0n;
@@ -75,13 +84,23 @@ export class Store {
     }
   }
 
-  /** The revision of the latest write. */
-  get revision(): bigint {
+  /** The revision of the latest write, rounded above 2^53. */
+  get revision(): number {
+    return Number(this.#revision);
+  }
+
+  /** @internal The exact {@link revision}. */
+  get version(): bigint {
     return this.#revision;
   }
 
-  /** The history up to this revision has been dropped. */
-  get compacted(): bigint {
+  /** The history up to this revision has been dropped. Rounded above 2^53. */
+  get compacted(): number {
+    return Number(this.#compacted);
+  }
+
+  /** @internal The exact {@link compacted}. */
+  get compactedVersion(): bigint {
     return this.#compacted;
   }
 
@@ -110,10 +129,15 @@ export class Store {
   }
 
   /** Like {@link list}, but at `revision`, which must not be compacted. */
-  listAt(revision: bigint, storage: string, prefix = ''): KubeObject[] {
+  listAt(revision: number, storage: string, prefix = ''): KubeObject[] {
+    return this.listAtVersion(BigInt(revision), storage, prefix);
+  }
+
+  /** @internal {@link listAt} for revisions of any size. */
+  listAtVersion(revision: bigint, storage: string, prefix = ''): KubeObject[] {
     if (revision >= this.#revision) return this.list(storage, prefix);
     const then = new Map<string, KubeObject | undefined>();
-    for (const event of this.since(revision).reverse()) {
+    for (const event of this.sinceVersion(revision).reverse()) {
       if (event.storage === storage) then.set(event.key, event.previous);
     }
     const objects = new Map(this.list(storage, prefix).map((object) => [keyOf(object), object]));
@@ -152,24 +176,41 @@ export class Store {
     if (type !== 'MODIFIED') collection.keys = undefined;
     this.#revision = revision;
     collection.latest = revision;
-    const event = { type, storage, key, revision, object: stored, previous };
+    const event = {
+      type,
+      storage,
+      key,
+      revision: Number(revision),
+      version: revision,
+      object: stored,
+      previous,
+    };
     this.#history.push(event);
     if (this.#history.length > 2 * this.#historyLimit) {
-      this.compact(this.#history.at(-this.#historyLimit - 1)?.revision);
+      this.#compact(this.#history.at(-this.#historyLimit - 1)?.version ?? this.#revision);
     }
     for (const listener of [...this.#listeners]) listener(event);
     return stored;
   }
 
   /** The changes after `revision`, which must not be compacted. */
-  since(revision: bigint): StoreEvent[] {
-    return this.#history.slice(countWhile(this.#history, (event) => event.revision <= revision));
+  since(revision: number): StoreEvent[] {
+    return this.sinceVersion(BigInt(revision));
+  }
+
+  /** @internal {@link since} for revisions of any size. */
+  sinceVersion(revision: bigint): StoreEvent[] {
+    return this.#history.slice(countWhile(this.#history, (event) => event.version <= revision));
   }
 
   /** Drops the history up to `revision`. */
-  compact(revision = this.#revision): void {
+  compact(revision?: number): void {
+    this.#compact(revision === undefined ? this.#revision : BigInt(revision));
+  }
+
+  #compact(revision: bigint): void {
     if (revision <= this.#compacted) return;
-    this.#history = this.since(revision);
+    this.#history = this.sinceVersion(revision);
     this.#compacted = revision < this.#revision ? revision : this.#revision;
   }
 
@@ -186,7 +227,7 @@ export class Store {
       [...collection.objects.values()],
     ]);
     return {
-      revision: revisionToJson(this.#revision),
+      ...revisionToJson(this.#revision),
       objects: Object.fromEntries(objects) as StoreState['objects'],
     };
   }

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { readFile, rename, rm, writeFile } from 'node:fs/promises';
 import type { ApiServerState } from './api-server.ts';
-import { revisionToJson } from './object-store.ts';
+import { revisionFromJson, revisionToJson } from './object-store.ts';
 
 /**
  * A server that was killed has not saved its last versions. Clients may know them, so the next
@@ -22,20 +22,22 @@ export async function loadState(file: string): Promise<ApiServerState | undefine
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
     throw error;
   }
-  const state = JSON.parse(text) as Partial<ApiServerState>;
+  const state = JSON.parse(text) as Partial<Omit<ApiServerState, 'format'>> & { format?: unknown };
   const { format, store, tokenKey, certificate } = state;
   if ((format !== 1 && format !== 2) || !store || tokenKey === undefined || !certificate) {
     throw new Error('it is no state of leasehold dev');
   }
-  const revision = revisionToJson(BigInt(store.revision) + SKIPPED_VERSIONS);
-  return { format, store: { ...store, revision }, tokenKey, certificate };
+  const revision = revisionToJson(revisionFromJson(store) + SKIPPED_VERSIONS);
+  return { format: 1, store: { ...store, ...revision }, tokenKey, certificate };
 }
 
 /** Replaces the file atomically. Only this user can read it, as it contains the key for tokens. */
 async function saveState(file: string, state: ApiServerState): Promise<void> {
   const unfinished = `${file}.${randomUUID()}`;
+  // Releases that would round the revision reject format 2.
+  const format = state.store.exactRevision === undefined ? 1 : 2;
   try {
-    await writeFile(unfinished, `${JSON.stringify(state)}\n`, { mode: 0o600 });
+    await writeFile(unfinished, `${JSON.stringify({ ...state, format })}\n`, { mode: 0o600 });
     await rename(unfinished, file);
   } finally {
     await rm(unfinished, { force: true });

@@ -104,7 +104,7 @@ class Watch {
       this.#end();
       return;
     }
-    this.#seen = tellsInitialState || from === 0n ? store.revision : from;
+    this.#seen = tellsInitialState || from === 0n ? store.version : from;
     if (tellsInitialState) this.#tellInitialState();
     else if (from > 0) this.#replay(from);
     const lifetime = (options.timeoutSeconds ?? SHORTEST_LIFETIME_SECONDS * (1 + random())) * 1_000;
@@ -132,7 +132,7 @@ class Watch {
 
   /** Why the watch cannot begin. */
   #problem(tellsInitialState: boolean, from: bigint): StatusError | undefined {
-    const { revision, compacted } = this.#context.store;
+    const { version: revision, compactedVersion: compacted } = this.#context.store;
     const { dialect, options } = this.#request;
     if (tellsInitialState) {
       const isRefused = dialect === 'no-watch-progress' && options.allowWatchBookmarks;
@@ -148,7 +148,7 @@ class Watch {
   #tellInitialState(): void {
     const { store } = this.#context;
     const { selection, options, dialect } = this.#request;
-    for (const object of selected(store, selection, store.revision)) {
+    for (const object of selected(store, selection, store.version)) {
       if (selection.matches(object)) this.#write('ADDED', object);
     }
     // Also if the client does not ask for initial events but gives no version.
@@ -160,7 +160,7 @@ class Watch {
   #replay(from: bigint): void {
     const { selection } = this.#request;
     const prefix = selection.key ?? selection.prefix;
-    for (const event of this.#context.store.since(from)) {
+    for (const event of this.#context.store.sinceVersion(from)) {
       const { storage, key } = event;
       if (storage !== selection.resource.storage || !key.startsWith(prefix)) continue;
       const change = changeFor(event, selection);
@@ -170,7 +170,7 @@ class Watch {
 
   /** @param lines - what was written for this change to other watches, by the representation */
   #tell(event: StoreEvent, lines: Lines): void {
-    if (this.#over || event.revision <= this.#seen) return;
+    if (this.#over || event.version <= this.#seen) return;
     const { selection, as } = this.#request;
     const change = changeFor(event, selection);
     if (!change) return;
@@ -194,7 +194,7 @@ class Watch {
   /** Sends the current version, so that the client can continue from there. */
   #bookmark(extra: object = {}): void {
     const empty = emptyObject(this.#request.selection.resource);
-    const resourceVersion = String(this.#context.store.revision);
+    const resourceVersion = String(this.#context.store.version);
     this.#write('BOOKMARK', { ...empty, metadata: { resourceVersion, ...extra } });
   }
 
@@ -266,13 +266,13 @@ function changeFor(
   event: StoreEvent,
   selection: Selection,
 ): { type: StoreEvent['type']; object: KubeObject } | undefined {
-  const { object, previous, revision } = event;
+  const { object, previous, version } = event;
   const isIn = event.type !== 'DELETED' && selection.matches(object);
   const wasIn = previous !== undefined && selection.matches(previous);
   if (isIn) return { type: wasIn ? 'MODIFIED' : 'ADDED', object };
   if (!wasIn) return undefined;
   const last = event.type === 'DELETED' ? object : previous;
-  return { type: 'DELETED', object: withMetadata(last, { resourceVersion: String(revision) }) };
+  return { type: 'DELETED', object: withMetadata(last, { resourceVersion: String(version) }) };
 }
 
 function lineOf(type: string, object: object): string {
