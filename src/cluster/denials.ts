@@ -5,6 +5,7 @@ import type { KubeRequest, Requests } from './transport.ts';
 const VERBS = ['get', 'watch', 'post', 'put', 'patch', 'delete'];
 /** One of several API servers may say that it is ready, and another one deny the request. */
 export const ROUNDS = 4;
+const FAILED_CHECK = /^\[-\]\S+ failed/m;
 /** The checks of `/readyz` that fail only during startup. Others, such as `etcd` or `kms-providers`, do not affect RBAC. */
 const FAILED_STARTUP_CHECK = /^\[-\](informer-sync|poststarthook\/\S+) failed/m;
 
@@ -68,9 +69,12 @@ export async function isStarting(
 ): Promise<boolean> {
   const ready = await requests.request({ method: 'GET', path: '/readyz', ...limits });
   if (ready.kind === 'done') return false;
-  // Without a response, the server may be restarting. The response is plain text, so its outcome is `unknown`, too.
+  // The response is plain text, so its outcome is `unknown`.
   if (ready.kind === 'unknown') {
-    return ready.status === undefined || FAILED_STARTUP_CHECK.test(ready.text ?? '');
+    const { status, text = '' } = ready;
+    if (FAILED_CHECK.test(text)) return FAILED_STARTUP_CHECK.test(text);
+    // No response, or a server error without the list of checks, proves nothing: the server may be restarting.
+    return status === undefined || status >= 500;
   }
   // Every user may ask this, but only after the server has read its roles.
   return ready.status === 429 || ready.message.includes('cannot get path "/readyz"');

@@ -168,7 +168,7 @@ describe('a permission that is denied', () => {
       false,
     ],
     ['is missing if a gateway does not route /readyz', answer(404, 'not found'), false, false],
-    ['is missing if a gateway fails on /readyz', answer(502, 'bad gateway'), false, false],
+    ['may come if a gateway cannot reach the server', answer(502, 'bad gateway'), false, true],
     ['is missing otherwise', ready, false, false],
   ])('%s', async (_, readiness, isListed, mayPass) => {
     const requests = requestsOf((path) => (path === '/readyz' ? readiness : denied));
