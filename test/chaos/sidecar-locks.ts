@@ -66,6 +66,8 @@ export class SidecarLocks {
     const { status, held, error } = await this.#take(name, id, `${how}&wait=0`);
     if (held || status === 423) return held;
     void this.release(name, id);
+    // The sidecar was frozen after the grant, and lost the lock before it could respond.
+    if (status === 410) return undefined;
     throw error;
   }
 
