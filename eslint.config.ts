@@ -50,6 +50,19 @@ export default defineConfig(
   },
   ...layers,
   {
+    files: ['test/**/*.ts'],
+    rules: {
+      'no-restricted-syntax': [
+        'error',
+        {
+          selector:
+            ':matches(MemberExpression > Identifier.property, Property > Identifier.key)[name=/^(skip|skipIf|runIf|todo)$/]',
+          message: 'Use onlyIf() or needs() of test/conditions.ts.',
+        },
+      ],
+    },
+  },
+  {
     files: ['src/**/*.ts'],
     // These are programs of their own; the other code also runs in tests with jsdom.
     ignores: ['src/{browser,cli,recovery}/**', 'src/base/errors.ts'],

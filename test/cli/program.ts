@@ -1,6 +1,5 @@
 import { spawn, type ChildProcess } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
+import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
 /** The program's sources, which Node can run. */
@@ -17,12 +16,6 @@ export interface Finished {
   readonly output: string;
   readonly errors: string;
 }
-
-const directories = (process.env.PATH ?? '').split(delimiter);
-/** Whether a program can be run in a terminal here. */
-export const hasTerminal =
-  process.platform === 'linux' &&
-  directories.some((directory) => existsSync(join(directory, 'script')));
 
 /** One run of the program. */
 export class Program {

@@ -13,12 +13,16 @@ export interface Api {
   readonly title: string;
   readonly language: Language;
   readonly args: readonly string[];
+  /** Whether a waiting call can be cancelled. A thread in Python cannot. */
+  readonly canCancel: boolean;
 }
 
 /** The APIs of the selected languages. Python has two. */
 export const APIS: readonly Api[] = selectedLanguages().flatMap((language) => [
-  { title: language, language, args: [] },
-  ...(language === 'python' ? [{ title: 'python asyncio', language, args: ['async'] }] : []),
+  { title: language, language, args: [], canCancel: language !== 'python' },
+  ...(language === 'python'
+    ? [{ title: 'python asyncio', language, args: ['async'], canCancel: true }]
+    : []),
 ]);
 
 /** A program that calls a client as its input says. README.md describes the protocol. */

@@ -1,6 +1,7 @@
 /** Failures of the network, of the sidecar and of the program. A fake has none of these. */
 import { beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../cli/program.ts';
+import { onlyIf } from '../conditions.ts';
 import { startReal } from './backend.ts';
 import { Cluster, SHORT_TTL, untilWaitedFor, type Sidecar } from './cluster.ts';
 import { APIS, fenceOf, unique } from './driver.ts';
@@ -86,22 +87,21 @@ describe.concurrent.each(APIS.map((api) => [api.title, api] as const))('%s clien
     await rival.release();
   });
 
-  it('releases a grant that it never saw because the caller cancelled', async (context) => {
-    await using backend = await start();
-    const { driver, proxy } = backend;
-    const lock = cluster.node.lock(unique('unseen'));
-    const never = new Promise(() => undefined);
-    proxy.faultFor = ({ method }) => (method === 'POST' ? never : undefined);
-    const acquiring = driver.call('acquire', { h, name: lock.name, wait, hold: 3_600_000 });
-    await eventually('the grant', () => proxy.requests.some(({ status }) => status === 200));
-    const { outcome } = await driver.call('cancel', { h });
-    context.skip(
-      outcome === 'unsupported' && api.title === 'python',
-      'threads cannot be cancelled',
-    );
-    expect(await acquiring).toMatchObject({ outcome: 'cancelled' });
-    await lock.acquire({ timeout: wait });
-  });
+  onlyIf(api.canCancel).test(
+    'releases a grant that it never saw because the caller cancelled',
+    async () => {
+      await using backend = await start();
+      const { driver, proxy } = backend;
+      const lock = cluster.node.lock(unique('unseen'));
+      const never = new Promise(() => undefined);
+      proxy.faultFor = ({ method }) => (method === 'POST' ? never : undefined);
+      const acquiring = driver.call('acquire', { h, name: lock.name, wait, hold: 3_600_000 });
+      await eventually('the grant', () => proxy.requests.some(({ status }) => status === 200));
+      await driver.ok('cancel', { h });
+      expect(await acquiring).toMatchObject({ outcome: 'cancelled' });
+      await lock.acquire({ timeout: wait });
+    },
+  );
 
   it('is invalid before the sidecar has confirmed the release', async () => {
     await using backend = await start();

@@ -1,6 +1,7 @@
 /** Every scenario runs against each real client and against its fake, so a fake cannot be kinder than the sidecar. */
 import { beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../cli/program.ts';
+import { onlyIf } from '../conditions.ts';
 import { LARGE_VERSION } from '../large-version.ts';
 import { startFake, startReal, type Backend } from './backend.ts';
 import { Cluster, type Sidecar } from './cluster.ts';
@@ -193,20 +194,19 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
     expect(response).toMatchObject({ outcome: 'invalid' });
   });
 
-  it('a cancelled wait leaves the queue and never holds the lock', async (context) => {
-    const [name, h] = [unique('cancel'), unique('h')];
-    const holder = await acquire({ name });
-    const waiting = driver.call('acquire', { h, name, wait, hold: 3_600_000 });
-    await backend.untilWaiting(name, 1);
-    const { outcome } = await driver.call('cancel', { h });
-    context.skip(
-      outcome === 'unsupported' && api.title === 'python',
-      'threads cannot be cancelled',
-    );
-    expect(await waiting).toMatchObject({ outcome: 'cancelled' });
-    await driver.ok('release', { h: holder.h });
-    await acquire({ name });
-  });
+  onlyIf(api.canCancel).test(
+    'a cancelled wait leaves the queue and never holds the lock',
+    async () => {
+      const [name, h] = [unique('cancel'), unique('h')];
+      const holder = await acquire({ name });
+      const waiting = driver.call('acquire', { h, name, wait, hold: 3_600_000 });
+      await backend.untilWaiting(name, 1);
+      await driver.ok('cancel', { h });
+      expect(await waiting).toMatchObject({ outcome: 'cancelled' });
+      await driver.ok('release', { h: holder.h });
+      await acquire({ name });
+    },
+  );
 
   it('the holder is notified of a request to release, and keeps the lock', async () => {
     const [name, reason] = [unique('request'), 'a deployment waits'];
@@ -350,7 +350,7 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
     expect(await own.driver.ok('status', { name })).toMatchObject({ held: 'false' });
   });
 
-  it.skipIf(api.language === 'python')(
+  onlyIf(api.language !== 'python').test(
     'the 64-bit accessor returns a token that fits',
     async () => {
       const { h, fence } = await acquire({ name: unique('small') });

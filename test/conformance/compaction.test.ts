@@ -4,12 +4,9 @@ import { startCluster, type Cluster } from '../cluster/server.ts';
 import { sharedCluster } from '../cluster/shared.ts';
 import { serverVersion } from '../cluster/version.ts';
 import { compactionCases } from './cases/compaction.ts';
-import { compare, named, Server, storage } from './compare.ts';
+import { compare, named, Server } from './compare.ts';
 
 const version = await serverVersion(await sharedCluster());
-/** kine keeps its last 1,000 revisions, whoever compacts. */
-const keepsHistory = storage === 'kine';
-const name = 'the embedded API server answers like the real one, history being gone';
 
 let cluster: Cluster;
 let apiServer: ApiServer;
@@ -40,11 +37,8 @@ beforeAll(async () => {
   };
 });
 
-describe.skipIf(keepsHistory)(
-  keepsHistory ? `${name} (differs: kine keeps its last 1,000 revisions)` : name,
-  () => {
-    it.each(named(compactionCases, version))('%s', async (_, conformance) =>
-      compare(conformance, version, real, embedded),
-    );
-  },
-);
+describe('the embedded API server answers like the real one, history being gone', () => {
+  it.each(named(compactionCases, version))('%s', async (_, conformance) =>
+    compare(conformance, version, real, embedded),
+  );
+});

@@ -1,11 +1,11 @@
-import { mkdtemp, readFile, readdir, rm } from 'node:fs/promises';
-import { connect as connectTo } from 'node:net';
+import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { openCluster } from '../../src/cluster/cluster.ts';
-import { Program, childrenOf, eventually, hasTerminal, isAlive } from '../cli/program.ts';
+import { Program, childrenOf, eventually, isAlive } from '../cli/program.ts';
+import { nothingIsLeft } from './leftovers.ts';
 
 const RUN = fileURLToPath(new URL('../../demo/run.ts', import.meta.url));
 /** Longer than any test: they end the demo when they have seen what they wait for. */
@@ -36,32 +36,6 @@ async function portOf(program: Program): Promise<number> {
   return Number(port);
 }
 
-/** The same of one that prints a screen: from its kubeconfig. */
-async function portInFiles(): Promise<number> {
-  const files = await readdir(directory, { recursive: true });
-  const kubeconfig = files.find((file) => file.endsWith('kubeconfig')) ?? '';
-  const text = await readFile(join(directory, kubeconfig), 'utf8');
-  return Number(/https:\/\/127\.0\.0\.1:(\d+)/.exec(text)?.[1]);
-}
-
-function isOpen(port: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = connectTo(port, '127.0.0.1');
-    socket.on('connect', () => {
-      socket.destroy();
-      resolve(true);
-    });
-    socket.on('error', () => resolve(false));
-  });
-}
-
-/** Those of a demo that has ended by itself are gone at once; those of a killed one soon. */
-async function nothingIsLeft(pids: readonly number[], port: number): Promise<void> {
-  await eventually('all processes to be gone', () => !pids.some(isAlive));
-  await eventually('all files to be gone', async () => (await readdir(directory)).length === 0);
-  expect(await isOpen(port)).toBe(false);
-}
-
 describe('npm run demo', () => {
   it('shows crashes, a freeze and a refused write, and no overlap', async () => {
     const demo = start(...LONG);
@@ -89,7 +63,7 @@ describe('npm run demo', () => {
     const { code, output, errors } = await demo.finished;
     expect({ code, errors }).toEqual({ code: 0, errors: '' });
     expect(output).toMatch(/0 overlaps/);
-    await nothingIsLeft([], port);
+    await nothingIsLeft(directory, [], port);
   });
 
   it.each([
@@ -106,7 +80,7 @@ describe('npm run demo', () => {
     const { code, errors } = await demo.finished;
     expect({ code, errors }).toEqual({ code: 0, errors: '' });
     expect(pids.filter(isAlive)).toEqual([]);
-    await nothingIsLeft(pids, port);
+    await nothingIsLeft(directory, pids, port);
   });
 
   it('can be interrupted when it has hardly begun', async () => {
@@ -137,7 +111,7 @@ describe('npm run demo', () => {
     await demo.printed(new RegExp(`worker-\\d+ starts, pid \\d+, for ${replaced}\n`));
     const pids = childrenOf(demo.pid);
     await demo.end('SIGKILL');
-    await nothingIsLeft(pids, port);
+    await nothingIsLeft(directory, pids, port);
   });
 
   it('ends when nobody reads what it prints', async () => {
@@ -147,7 +121,7 @@ describe('npm run demo', () => {
     const pids = childrenOf(demo.pid);
     demo.child.stdout?.destroy();
     expect((await demo.finished).code).toBe(0);
-    await nothingIsLeft(pids, port);
+    await nothingIsLeft(directory, pids, port);
   });
 
   it('says in one line that it has no place for its files', async () => {
@@ -164,27 +138,5 @@ describe('npm run demo', () => {
     expect(code).toBe(64);
     expect(errors).toMatch(/^--seconds must be a whole number from 1 to 3600, not soon\n/);
     expect((await start('--fast').finished).code).toBe(64);
-  });
-});
-
-describe.skipIf(!hasTerminal)('npm run demo in a terminal', () => {
-  it('takes a screen of its own, and gives the old one back', async () => {
-    const environment = { TMPDIR: directory, NO_COLOR: '1' };
-    const demo = Program.spawnInTerminal([RUN, '--seconds', '3600'], environment);
-    await demo.printed(/HOLDS THE LOCK/);
-    const port = await portInFiles();
-    expect(await isOpen(port)).toBe(true);
-    // The terminal's own process has the demo as its child.
-    const pids = childrenOf(demo.pid).flatMap((pid) => [pid, ...childrenOf(pid)]);
-    expect(pids.length).toBeGreaterThanOrEqual(6);
-    demo.write('\u0003');
-    const { code, output } = await demo.finished;
-    expect(code).toBe(0);
-    const [before = '', after = ''] = output.split('\u001b[?1049l');
-    expect(before).toContain('\u001b[?1049h\u001b[?25l');
-    expect(before).toContain('\u001b[?25h');
-    expect(after).toMatch(/0 overlaps/);
-    expect(after).not.toContain('\u001b');
-    await nothingIsLeft(pids, port);
   });
 });

@@ -1,9 +1,9 @@
-import { existsSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
-import { beforeAll, describe, expect, it } from 'vitest';
+import { join } from 'node:path';
+import { beforeAll, expect, it } from 'vitest';
 import type { Leasehold } from '../../src/index.ts';
 import { useSharedFixture } from '../cli/fixture.ts';
-import { eventually, hasTerminal, isAlive, Program } from '../cli/program.ts';
+import { eventually, isAlive, Program } from '../cli/program.ts';
+import { installed, needs, TERMINAL } from '../conditions.ts';
 import { client } from '../real/world.ts';
 
 const CLIENT = join(import.meta.dirname, '../../clients/bash/leasehold.sh');
@@ -15,11 +15,7 @@ const GRACEFUL = `sh -c '
   for name in HUP INT TERM; do trap "echo got $name; read _; exit 7" $name; done
   echo started; while :; do sleep 0.1; done'`;
 
-const hasCurl = (process.env.PATH ?? '')
-  .split(delimiter)
-  .some((directory) => existsSync(join(directory, 'curl')));
-
-describe.skipIf(!hasCurl && !process.env.CI)('leasehold_run in bash', () => {
+needs(installed('bash'), installed('curl')).describe('leasehold_run in bash', () => {
   const fixture = useSharedFixture();
   let node: Leasehold;
   let url: string;
@@ -142,7 +138,7 @@ describe.skipIf(!hasCurl && !process.env.CI)('leasehold_run in bash', () => {
     expect(await script.finished).toMatchObject({ code: 1, output: '' });
   });
 
-  it.skipIf(!hasTerminal)('forwards Ctrl-C in an interactive shell, which survives', async () => {
+  needs(TERMINAL).test('forwards Ctrl-C in an interactive shell, which survives', async () => {
     const terminal = Program.spawn('script', ['-qefc', 'exec bash --norc -i', '/dev/null'], {
       LEASEHOLD_URL: url,
       HISTFILE: '/dev/null',

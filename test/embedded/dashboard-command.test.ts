@@ -5,10 +5,11 @@ import { connect } from '../../src/index.ts';
 import { ApiServer } from '../../src/testing/index.ts';
 import { useDirectory } from '../cli/directory.ts';
 import { eventually, Program } from '../cli/program.ts';
+import { onlyIf } from '../conditions.ts';
 
 const folder = useDirectory();
 
-it.runIf(process.platform === 'linux')(
+onlyIf(process.platform === 'linux').test(
   'reports a browser that fails to open, and a namespace that does not exist',
   async () => {
     await using server = await ApiServer.start();

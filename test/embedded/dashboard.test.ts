@@ -1,12 +1,11 @@
 import { once } from 'node:events';
-import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { request, type IncomingHttpHeaders, type IncomingMessage } from 'node:http';
 import { connect as connectSocket, createServer } from 'node:net';
 import { pipeline } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { chromium, type Browser, type Page } from 'playwright-core';
-import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { runDemo } from '../../demo/demo.ts';
 import { buildPage } from '../../scripts/page.ts';
 import { serveDashboard, type ServedDashboard } from '../../src/cli/dashboard/serve-dashboard.ts';
@@ -17,9 +16,10 @@ import { connect, type Leasehold } from '../../src/index.ts';
 import { ApiServer } from '../../src/testing/index.ts';
 import { useDirectory } from '../cli/directory.ts';
 import { freePort } from '../cluster/ports.ts';
+import { installed, needs } from '../conditions.ts';
 
 const CHROMIUM = '/usr/bin/chromium';
-const isMissing = !existsSync(CHROMIUM) && !process.env.CI;
+const BROWSER = installed(CHROMIUM, 'chromium');
 
 const folder = useDirectory();
 let browser: Browser;
@@ -128,14 +128,14 @@ async function contend(minutes: number, locks: Record<string, [string, string]>)
 }
 
 beforeAll(async () => {
-  if (isMissing) return undefined;
+  if (!BROWSER.isMet) return undefined;
   await buildPage(folder('page'));
   browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
   return () => browser.close();
 });
 
 beforeEach(async () => {
-  if (isMissing) return undefined;
+  if (!BROWSER.isMet) return undefined;
   const context = await browser.newContext();
   // The limit of the test counts.
   context.setDefaultTimeout(0);
@@ -146,7 +146,7 @@ beforeEach(async () => {
   };
 });
 
-describe.skipIf(isMissing)('the dashboard', () => {
+needs(BROWSER).describe('the dashboard', () => {
   beforeEach(async () => {
     clients = [];
     server = await ApiServer.start({ port: await freePort(), lockServers: true });
@@ -515,7 +515,7 @@ describe.skipIf(isMissing)('the dashboard', () => {
   });
 });
 
-it.skipIf(isMissing)(
+needs(BROWSER).test(
   'the page of the demo shows that the late write of a frozen worker is refused',
   async () => {
     const ending = new AbortController();

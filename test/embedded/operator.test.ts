@@ -6,6 +6,7 @@ import { sum } from '../../bench/statistics.ts';
 import { ApiServer } from '../../src/testing/index.ts';
 import { useDirectory } from '../cli/directory.ts';
 import { Program, eventually } from '../cli/program.ts';
+import { needs } from '../conditions.ts';
 import { LOCKS, NAMESPACE, PODS, SESSIONS, populate, putPod, terminated } from './population.ts';
 
 /**
@@ -29,7 +30,7 @@ beforeEach(async () => {
 });
 
 describe('leasehold operator', () => {
-  it.skipIf(platform() !== 'linux')(
+  needs({ description: 'the /proc of Linux', isMet: platform() === 'linux' }).test(
     `knows ${String(SESSIONS)} sessions, ${String(LOCKS)} locks and ${String(PODS)} Pods in ${String(MOST_MEBIBYTES)} MiB, and reads no more than it must`,
     async () => {
       populate(server.handler.store);

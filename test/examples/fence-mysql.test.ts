@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import type { PeerServer } from '../../bench/peers/peer-server.ts';
 import { eventually, Program } from '../cli/program.ts';
+import { needs } from '../conditions.ts';
 import { columnRecipe, LARGE, pipe, releasedScript, removal, script } from './fence-scripts.ts';
 import {
   clientOptions,
@@ -15,14 +16,16 @@ const NO_TOKEN = 'this transaction has shown no fencing token';
 const STRICT = 'STRICT_TRANS_TABLES';
 const NOT_STRICT = 'NO_ENGINE_SUBSTITUTION';
 
-for (const [name, installation] of [
-  ['MariaDB', findMariadb()],
-  ['MySQL', findMysql()],
+for (const [name, installation, description] of [
+  ['MariaDB', findMariadb(), 'MariaDB (apt-get install mariadb-server-core mariadb-client-core)'],
+  ['MySQL', findMysql(), 'mysqld of MySQL 8.0.29 or later, in the PATH or in LEASEHOLD_MYSQLD'],
 ] as const) {
-  describe(`leasehold fence mysql on ${name}`, () => {
-    if (installation) defineTests(installation);
-    else it.skip('needs the server');
-  });
+  needs({ description, isMet: installation !== undefined }).describe(
+    `leasehold fence mysql on ${name}`,
+    () => {
+      if (installation) defineTests(installation);
+    },
+  );
 }
 
 function defineTests(installation: Installation): void {

@@ -3,10 +3,10 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished }
 import type { PeerServer } from '../../bench/peers/peer-server.ts';
 import { startPostgres } from '../../bench/peers/postgres.ts';
 import { eventually } from '../cli/program.ts';
+import { needs, POSTGRES } from '../conditions.ts';
 import { columnRecipe, LARGE, pipe, releasedScript, removal, script } from './fence-scripts.ts';
-import { isInstalled } from './playing.ts';
 
-describe.skipIf(!isInstalled('postgresql'))('leasehold fence postgres', () => {
+needs(POSTGRES).describe('leasehold fence postgres', () => {
   const NO_TOKEN = /^this transaction has shown no fencing token/;
 
   let server: PeerServer;

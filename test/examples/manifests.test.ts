@@ -6,7 +6,7 @@ import { loadAll } from 'js-yaml';
 import { beforeAll, describe, expect, test } from 'vitest';
 import type { ClusterAccess } from '../cluster/access.ts';
 import { findKubectl } from '../cluster/binaries.ts';
-import { isEmbedded, sharedCluster } from '../cluster/shared.ts';
+import { sharedCluster } from '../cluster/shared.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 const NAMESPACE = 'leasehold-examples';
@@ -33,8 +33,7 @@ interface Manifest {
   };
 }
 
-// They say what kinds there are that the embedded API server has none of.
-describe.skipIf(isEmbedded)('the manifests of', () => {
+describe('the manifests of', () => {
   let cluster: ClusterAccess;
   let kubectl: (words: readonly string[]) => Promise<string>;
 

@@ -1,7 +1,6 @@
-import { existsSync } from 'node:fs';
 import { chmod, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { delimiter, join } from 'node:path';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, type TestContext } from 'vitest';
 import { Program } from '../cli/program.ts';
@@ -9,28 +8,6 @@ import { applicationUser } from '../cluster/application.ts';
 import { isEmbedded, sharedCluster } from '../cluster/shared.ts';
 
 const RUN = fileURLToPath(new URL('../../examples/run.ts', import.meta.url));
-
-/** What Debian's packages have outside of the PATH, or by another name. */
-const FILES: Readonly<Record<string, string>> = {
-  postgresql: '/usr/lib/postgresql',
-  'mariadb-server-core': '/usr/sbin/mariadbd',
-  'mariadb-client-core': '/usr/bin/mariadb',
-};
-
-/** Whether something that an example shows is installed; its absence is an error under CI. */
-export function isInstalled(
-  what: 'postgresql' | 'redis-server' | 'mariadb-server-core' | 'mariadb-client-core' | 'python3',
-): boolean {
-  const directories = (process.env.PATH ?? '').split(delimiter);
-  const file = FILES[what];
-  const isThere = file
-    ? existsSync(file)
-    : directories.some((directory) => existsSync(join(directory, what)));
-  if (isThere) return true;
-  if (process.env.CI) throw new Error(`an example needs ${what}: apt-get install ${what}`);
-  process.stderr.write(`AN EXAMPLE IS NOT TESTED: it needs ${what} (apt-get install ${what})\n`);
-  return false;
-}
 
 type OnTestFinished = TestContext['onTestFinished'];
 

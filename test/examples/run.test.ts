@@ -2,11 +2,10 @@ import { globSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { startDatabase } from '../../examples/stage/database.ts';
-import { Stage } from '../../examples/stage/stage.ts';
 import { childrenOf, eventually, isAlive } from '../cli/program.ts';
 import { isEmbedded } from '../cluster/shared.ts';
-import { isInstalled, played, started } from './playing.ts';
+import { onlyIf } from '../conditions.ts';
+import { played, started } from './playing.ts';
 
 test('says which examples there are', async () => {
   const pages = globSync('*/README.md', { cwd: join(import.meta.dirname, '../../examples') });
@@ -20,9 +19,8 @@ test('says which examples there are', async () => {
   }
 });
 
-test.runIf(isEmbedded).each(['SIGINT', 'SIGKILL'] as const)(
-  'leaves nothing behind after %s',
-  async (signal) => {
+for (const signal of ['SIGINT', 'SIGKILL'] as const) {
+  onlyIf(isEmbedded).test(`leaves nothing behind after ${signal}`, async () => {
     const { program, directory } = await started('leader-service', onTestFinished);
     await program.printed(/^ {2}ticket /m);
     const pids = childrenOf(program.pid);
@@ -31,11 +29,11 @@ test.runIf(isEmbedded).each(['SIGINT', 'SIGKILL'] as const)(
     expect(code).toBe(signal === 'SIGINT' ? 130 : null);
     await eventually('all processes to be gone', () => !pids.some(isAlive));
     await eventually('all files to be gone', async () => (await readdir(directory)).length === 0);
-  },
-);
+  });
+}
 
 // On another API server its Pods would be nobody's to run: test/e2e has a Service there.
-test.runIf(isEmbedded)('the Service of a leader follows it', async () => {
+onlyIf(isEmbedded).test('the Service of a leader follows it', async () => {
   const output = await played('leader-service', onTestFinished);
   const tickets = [...output.matchAll(/^ {2}ticket (\d+)\.(\d+) from (tickets-\d)$/gm)];
   expect(tickets.map(([, , number]) => number)).toEqual(['1', '2', '3', '1', '2', '3']);
@@ -50,22 +48,3 @@ test.runIf(isEmbedded)('the Service of a leader follows it', async () => {
     new RegExp(`^${String(first?.[3])} answers with 503, another Pod leads$`, 'm'),
   );
 });
-
-// Those who wait for the lock are refused then, and that must not end the process under the one who has it.
-test.runIf(isEmbedded && isInstalled('postgresql'))(
-  'a shop that is told to end gives a coupon to whom it has charged',
-  async () => {
-    await using stage = await Stage.start();
-    const database = await startDatabase(stage);
-    await database.run(new URL('../../examples/coupons/schema.sql', import.meta.url));
-    const shop = await stage.worker('shop-1', {
-      program: new URL('../../examples/coupons/main.ts', import.meta.url),
-      environment: { DATABASE_URL: database.url, BUYERS: '25' },
-    });
-    await shop.printed(/^charges /);
-    shop.signal('SIGTERM');
-    await shop.finished;
-    const { rowCount } = await database.client.query('select from coupons.sold');
-    expect(rowCount).toBe(shop.count(/^charges /));
-  },
-);

@@ -18,14 +18,18 @@ export function refusesAll(
   collections: readonly string[] = [],
 ): void {
   for (const [name, change] of Object.entries(attempts)) {
-    for (const way of WAYS) {
-      test(`${name}, by ${way}`, async ({ skip }) => {
+    test(name, async () => {
+      for (const way of WAYS) {
         const lease = await target();
         const wanted = change(lease);
-        if (way === 'apply' && !canApply(wanted)) skip('apply cannot say it');
-        await expectRefused(lease, await attack(thief, lease, wanted, way));
-      });
-    }
+        if (way === 'apply' && !canApply(wanted)) continue;
+        try {
+          await expectRefused(lease, await attack(thief, lease, wanted, way));
+        } catch (cause) {
+          throw new Error(`the guard did not reject the change by ${way}`, { cause });
+        }
+      }
+    });
   }
   test.each([
     '',

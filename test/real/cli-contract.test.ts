@@ -1,8 +1,9 @@
 import { readFile } from 'node:fs/promises';
-import { describe, onTestFinished } from 'vitest';
+import { onTestFinished } from 'vitest';
 import { FaultProxy } from '../chaos/proxy.ts';
 import { useFixture } from '../cli/fixture.ts';
 import { eventually, Program as Command } from '../cli/program.ts';
+import { installed, needs } from '../conditions.ts';
 import {
   testGuarantees,
   type Fault,
@@ -86,7 +87,7 @@ async function inject(fault: Fault, command: Command, proxy: FaultProxy): Promis
   }
 }
 
-describe('leasehold exec', () => {
+needs(installed('flock', 'util-linux')).describe('leasehold exec', () => {
   testGuarantees(async () => {
     const resource = await fixture().file('');
     return { start: (options) => start(resource, options), until: (promise) => promise };

@@ -3,6 +3,7 @@ import { freePort } from '../cluster/ports.ts';
 import { isEmbedded } from '../cluster/shared.ts';
 import { useFixture } from '../cli/fixture.ts';
 import { Program, eventually } from '../cli/program.ts';
+import { onlyIf } from '../conditions.ts';
 import { Guarded } from '../guard/guarded.ts';
 import { leaseNames, leasePath } from './world.ts';
 
@@ -98,7 +99,7 @@ test('tells what is wrong with Leases, and the command that mends it', async () 
   expect(found('locks', after)?.level).toBe('good');
 });
 
-test.skipIf(isEmbedded)('tells what is not permitted, with the rule to add', async () => {
+onlyIf(!isEmbedded).test('tells what is not permitted, with the rule to add', async () => {
   const { cluster, namespace } = fixture();
   const { kubeconfig } = await fixture().pod('candidate', 'candidate');
   const bad = (await findings(1, '--kubeconfig', kubeconfig)).filter(
@@ -140,7 +141,7 @@ test('finds an operator in any namespace', async () => {
   expect(operator).toMatchObject({ level: 'good', data: { installed: true, running: true } });
 });
 
-test.skipIf(isEmbedded)('tells whether the guard guards the namespace', async () => {
+onlyIf(!isEmbedded).test('tells whether the guard guards the namespace', async () => {
   await using guarded = await Guarded.open();
   const { namespace } = fixture();
   expect(found('guard', await findings(0))).toMatchObject({

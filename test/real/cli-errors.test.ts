@@ -4,6 +4,7 @@ import type { Finished } from '../cli/program.ts';
 import { renderKubeconfig } from '../cluster/kubeconfig.ts';
 import { freePort } from '../cluster/ports.ts';
 import { isEmbedded } from '../cluster/shared.ts';
+import { onlyIf } from '../conditions.ts';
 
 const fixture = useFixture();
 /** Each command that talks to an API server, with the words that it needs. */
@@ -43,7 +44,7 @@ function expectError({ code, output, errors }: Finished, expected: number, said:
 
 describe('what goes wrong is told in one line', () => {
   const forOneTask = COMMANDS.filter(([command]) => !/elect|operator|sidecar/.test(command));
-  test.skipIf(isEmbedded).each(forOneTask)('%s: not permitted', async (...words) => {
+  test.each(isEmbedded ? [] : forOneTask)('%s: not permitted', async (...words) => {
     const { cluster } = fixture();
     const user = await cluster.clientCertificate('nobody-in-particular');
     const finished = await runWith(cluster.kubeconfig(user), words);
@@ -51,7 +52,7 @@ describe('what goes wrong is told in one line', () => {
     expect(finished.errors).toContain(VERBS[words[0] ?? ''] ?? 'leases');
   });
 
-  test.skipIf(isEmbedded)('exec: a user who is not known', async () => {
+  onlyIf(!isEmbedded).test('exec: a user who is not known', async () => {
     const stranger = fixture().cluster.kubeconfig({ token: 'wrong' });
     expectError(await runWith(stranger, ['exec', 'x', '--', 'true']), 77, /./);
   });

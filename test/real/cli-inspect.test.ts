@@ -2,7 +2,7 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import { microTime } from '../../src/formats/lease.ts';
 import type { LockView, View } from '../../src/inspect/views.ts';
 import { useSharedFixture } from '../cli/fixture.ts';
-import { Program, hasTerminal } from '../cli/program.ts';
+import { Program } from '../cli/program.ts';
 import { client, type Client } from './world.ts';
 
 const fixture = useSharedFixture();
@@ -68,19 +68,6 @@ describe('leasehold ls', () => {
     ]);
     const { errors } = await fixture().run('ls', '-l', 'app=none');
     expect(errors).toMatch(/^leasehold: no lock, .* has the labels app=none\n$/);
-  });
-
-  test.skipIf(!hasTerminal)('has colours in a terminal, and none with NO_COLOR', async () => {
-    const { namespace, environment } = fixture();
-    const inTerminal = async (variables: Record<string, string>): Promise<string> => {
-      const all = { ...environment, TERM: 'xterm', ...variables };
-      const { output } = await Program.startInTerminal(['ls', '-n', namespace], all).finished;
-      return output;
-    };
-    expect(await inTerminal({ NO_COLOR: '' })).toContain('\u001b[31munreadable');
-    const plain = await inTerminal({ NO_COLOR: '1' });
-    expect(plain).toContain('unreadable');
-    expect(plain).not.toContain('\u001b');
   });
 
   test('lists all namespaces, and says when there is nothing', async () => {

@@ -6,6 +6,7 @@ import { fieldsFrom } from '../cli/docs-tables.ts';
 import { useSharedFixture } from '../cli/fixture.ts';
 import { eventually, type Finished, type Program } from '../cli/program.ts';
 import { isEmbedded } from '../cluster/shared.ts';
+import { onlyIf } from '../conditions.ts';
 import { client, type Client } from './world.ts';
 
 const fixture = useSharedFixture();
@@ -119,7 +120,7 @@ describe('the locks of a lock server', () => {
     expect(await hints('describe', 'order-99', '--server', 'orders')).toEqual(inLease);
   });
 
-  test.skipIf(isEmbedded)('are pointed to nobody who may not list Leases', async () => {
+  onlyIf(!isEmbedded).test('are pointed to nobody who may not list Leases', async () => {
     const { cluster, namespace } = fixture();
     const application = ['--kubeconfig', await applicationKubeconfig(cluster, namespace)];
     expect(await fixture().run('release', 'order-99', '--ask', ...application)).toMatchObject({

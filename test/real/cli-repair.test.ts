@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { useFixture } from '../cli/fixture.ts';
-import { Program, eventually, hasTerminal } from '../cli/program.ts';
+import { Program, eventually } from '../cli/program.ts';
 import { client } from './world.ts';
 
 const fixture = useFixture();
@@ -137,30 +137,6 @@ describe('release', () => {
     expect(await fixture().run(...words, '0b-1')).toMatchObject({ code: 81 });
     expect(await fixture().run(...words, '0a-1')).toMatchObject({ code: 0 });
     expect(await fixture().lease('garbled')).toBeUndefined();
-  });
-});
-
-describe.skipIf(!hasTerminal)('in a terminal', () => {
-  test('asks, and takes only a yes for a yes', async () => {
-    const { namespace, environment } = fixture();
-    const program = await holder('asked');
-    const words = ['release', 'asked', '-n', namespace, '--force'];
-    for (const answer of ['n', '', 'yesterday', '\u0004']) {
-      const asked = Program.startInTerminal(words, environment);
-      await asked.printed(/Take the lock from it\? \[y\/N\]/);
-      asked.write(answer === '\u0004' ? answer : `${answer}\r`);
-      expect(await asked.finished).toMatchObject({ code: 80 });
-      expect(asked.output).toMatch(/nothing was changed\s*$/);
-    }
-    const interrupted = Program.startInTerminal(words, environment);
-    await interrupted.printed(/\[y\/N\]/);
-    interrupted.write('\u0003');
-    expect(await interrupted.finished).toMatchObject({ code: 130 });
-    const asked = Program.startInTerminal(words, environment);
-    await asked.printed(/\[y\/N\]/);
-    asked.write('y\r');
-    expect(await asked.finished).toMatchObject({ code: 0 });
-    expect(await program.finished).toMatchObject({ code: 79 });
   });
 });
 

@@ -1,7 +1,8 @@
-import { describe, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { leaseName } from '../../src/formats/lease-name.ts';
 import { useFixture } from '../cli/fixture.ts';
-import { MAIN, Program, eventually, hasTerminal, isAlive } from '../cli/program.ts';
+import { MAIN, Program, eventually, isAlive } from '../cli/program.ts';
+import { needs, TERMINAL } from '../conditions.ts';
 
 const fixture = useFixture();
 const ECHO = 'echo up; while read line; do echo "got $line"; done';
@@ -21,7 +22,7 @@ async function typeThrough(program: Program): Promise<void> {
   expect(await program.finished).toMatchObject({ code: 0 });
 }
 
-describe.skipIf(!hasTerminal)('in a terminal', () => {
+needs(TERMINAL).describe('in a terminal', () => {
   test('the command has the terminal, and Ctrl-C is for it alone', async () => {
     const script =
       'trap "echo interrupted; exit 5" INT; test -t 0 && test -t 1 && echo up; read line';
@@ -110,5 +111,60 @@ describe.skipIf(!hasTerminal)('in a terminal', () => {
     program.child.kill('SIGKILL');
     await eventually('the end of the command', () => !isAlive(Number(id)));
     await eventually('the release', async () => (await fixture().lease('closed')) === undefined);
+  });
+});
+
+needs(TERMINAL).describe('in a terminal, leasehold', () => {
+  test('release --force asks for confirmation, and accepts only yes', async () => {
+    const { namespace, environment } = fixture();
+    const program = fixture().start('exec', 'asked', '--', 'sh', '-c', ECHO);
+    await program.printed(/up/);
+    const words = ['release', 'asked', '-n', namespace, '--force'];
+    for (const answer of ['n', '', 'yesterday', '\u0004']) {
+      const asked = Program.startInTerminal(words, environment);
+      await asked.printed(/Take the lock from it\? \[y\/N\]/);
+      asked.write(answer === '\u0004' ? answer : `${answer}\r`);
+      expect(await asked.finished).toMatchObject({ code: 80 });
+      expect(asked.output).toMatch(/nothing was changed\s*$/);
+    }
+    const interrupted = Program.startInTerminal(words, environment);
+    await interrupted.printed(/\[y\/N\]/);
+    interrupted.write('\u0003');
+    expect(await interrupted.finished).toMatchObject({ code: 130 });
+    const asked = Program.startInTerminal(words, environment);
+    await asked.printed(/\[y\/N\]/);
+    asked.write('y\r');
+    expect(await asked.finished).toMatchObject({ code: 0 });
+    expect(await program.finished).toMatchObject({ code: 79 });
+  });
+
+  test('ls has colours, and none with NO_COLOR', async () => {
+    const { namespace, environment } = fixture();
+    const labels = { 'leasehold.dev/role': 'lock' };
+    const annotations = { 'holder.leasehold.dev/x-1': 'garbled' };
+    await fixture().create({ metadata: { name: 'blocked', labels, annotations } });
+    const inTerminal = async (variables: Record<string, string>): Promise<string> => {
+      const all = { ...environment, TERM: 'xterm', ...variables };
+      const { output } = await Program.startInTerminal(['ls', '-n', namespace], all).finished;
+      return output;
+    };
+    expect(await inTerminal({ NO_COLOR: '' })).toContain('\u001b[31munreadable');
+    const plain = await inTerminal({ NO_COLOR: '1' });
+    expect(plain).toContain('unreadable');
+    expect(plain).not.toContain('\u001b');
+  });
+
+  test('run gives the terminal to its command, which receives Ctrl-C once', async () => {
+    const script =
+      'trap "echo interrupted" INT; echo up; while ! read -r line; do :; done; echo "$line"; exit 5';
+    const program = Program.startInTerminal(['run', '--', 'sh', '-c', script], {});
+    await program.printed(/up/);
+    program.write('\x03');
+    await program.printed(/interrupted/);
+    program.write('typed\n');
+    const { code, output } = await program.finished;
+    expect(code).toBe(5);
+    expect(output).toMatch(/typed/);
+    expect(output.match(/interrupted/g)).toHaveLength(1);
   });
 });

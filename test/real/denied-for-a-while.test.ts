@@ -3,7 +3,6 @@ import type { Leasehold } from '../../src/index.ts';
 import { useFixture } from '../cli/fixture.ts';
 import { eventually } from '../cli/program.ts';
 import { applicationRules } from '../cluster/application.ts';
-import { isEmbedded } from '../cluster/shared.ts';
 import { client } from './world.ts';
 
 const USER = 'worker';
@@ -27,8 +26,7 @@ function waits(leasehold: Leasehold): Promise<unknown>[] {
   ];
 }
 
-// On the embedded API server everything is permitted.
-describe.skipIf(isEmbedded)('a permission that is denied for a while', () => {
+describe('a permission that is denied for a while', () => {
   test('is waited for, as after a restart of the API server', async () => {
     const { cluster, namespace } = fixture();
     const kubeconfig = await fixture().user(USER, applicationRules());

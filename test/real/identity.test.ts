@@ -3,6 +3,7 @@ import { connect } from '../../src/index.ts';
 import { useFixture } from '../cli/fixture.ts';
 import { applicationRules } from '../cluster/application.ts';
 import { isEmbedded } from '../cluster/shared.ts';
+import { onlyIf } from '../conditions.ts';
 import { leaseNames, readLease } from './world.ts';
 
 const fixture = useFixture();
@@ -35,7 +36,7 @@ describe('identity', () => {
     await cluster.deleteNamespace(other);
   });
 
-  it.skipIf(isEmbedded)(
+  onlyIf(!isEmbedded).test(
     'without permission is refused at connect, with the rule to add',
     async () => {
       const { namespace } = fixture();

@@ -2,7 +2,7 @@ import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import { applicationKubeconfig } from '../cluster/application.ts';
 import { useFixture } from '../cli/fixture.ts';
-import { Program, childrenOf } from '../cli/program.ts';
+import { Program } from '../cli/program.ts';
 import { leaseNames } from './world.ts';
 
 const APPLICATION = fileURLToPath(new URL('on-sigterm.ts', import.meta.url));
@@ -30,22 +30,6 @@ test('SIGTERM lets the work end, gives everything up, and then ends the process'
   expect(await program.finished).toMatchObject({ code: null, signal: 'SIGTERM', errors: '' });
   expect(program.output).toMatch(/stopped\n$/);
   expect(await leases()).toEqual([]);
-});
-
-test.skipIf(process.getuid?.() !== 0)('ends the first process of a container, too', async () => {
-  const { cluster } = fixture();
-  const namespace = await cluster.createNamespace();
-  const environment = { KUBECONFIG: await applicationKubeconfig(cluster, namespace) };
-  onTestFinished(() => cluster.deleteNamespace(namespace));
-  const words = ['--pid', '--fork', process.execPath, APPLICATION, namespace, 'stays'];
-  const container = Program.spawn('unshare', words, environment);
-  await container.printed(/works/);
-  const [first = container.pid] = childrenOf(container.pid);
-  process.kill(first, 'SIGTERM');
-  await container.printed(/stops: CLOSED/);
-  container.child.stdin?.end();
-  expect(await container.finished).toMatchObject({ code: 143, errors: '' });
-  expect(await leaseNames(cluster, namespace)).toEqual([]);
 });
 
 test('an application that listens itself hears it once, and ends when it likes', async () => {

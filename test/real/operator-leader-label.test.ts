@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { useFixture } from '../cli/fixture.ts';
 import { Program, eventually } from '../cli/program.ts';
 import { isEmbedded } from '../cluster/shared.ts';
+import { onlyIf } from '../conditions.ts';
 import { OPERATOR_RULES } from './synced-operator.ts';
 import { client, type Client } from './world.ts';
 
@@ -87,7 +88,7 @@ describe('leasehold operator --leader-label', () => {
     await first.leasehold.close();
   });
 
-  test.skipIf(isEmbedded)('tells at the start what it may not do', async () => {
+  onlyIf(!isEmbedded).test('tells at the start what it may not do', async () => {
     const { namespace } = fixture();
     const refused = await (await startOperator('weak', [...OPERATOR_RULES, SERVICES])).finished;
     expect(refused).toMatchObject({ code: 77, output: '' });

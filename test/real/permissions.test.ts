@@ -3,7 +3,6 @@ import { connect } from '../../src/index.ts';
 import { useFixture } from '../cli/fixture.ts';
 import { Program, eventually, type Finished } from '../cli/program.ts';
 import { applicationRules, rulesOfRole } from '../cluster/application.ts';
-import { isEmbedded } from '../cluster/shared.ts';
 import { client } from './world.ts';
 
 const fixture = useFixture();
@@ -28,8 +27,7 @@ function permitted({ output }: Finished): (string | undefined)[] {
     .map(({ data }) => data?.use);
 }
 
-// On the embedded API server everything is permitted.
-describe.skipIf(isEmbedded)('what is said to be permission enough suffices', () => {
+describe('what is said to be permission enough suffices', () => {
   test('for locks and elections, in the README', async () => {
     const { namespace } = fixture();
     const kubeconfig = await fixture().user('application', applicationRules());

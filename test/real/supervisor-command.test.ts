@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { Program, hasTerminal } from '../cli/program.ts';
+import { Program } from '../cli/program.ts';
 import { passesOn } from './passes-on.ts';
 
 /** Starts a command under `leasehold run`, which has no locks. */
@@ -15,20 +15,6 @@ describe('leasehold run is as good as its command', () => {
     await program.printed(/up/);
     program.child.kill('SIGWINCH');
     expect(await program.finished).toMatchObject({ code: 9, errors: '' });
-  });
-
-  test.skipIf(!hasTerminal)('lets it have the terminal, Ctrl-C once', async () => {
-    const script =
-      'trap "echo interrupted" INT; echo up; while ! read -r line; do :; done; echo "$line"; exit 5';
-    const program = Program.startInTerminal(['run', '--', 'sh', '-c', script], {});
-    await program.printed(/up/);
-    program.write('\x03');
-    await program.printed(/interrupted/);
-    program.write('typed\n');
-    const { code, output } = await program.finished;
-    expect(code).toBe(5);
-    expect(output).toMatch(/typed/);
-    expect(output.match(/interrupted/g)).toHaveLength(1);
   });
 
   test('gives it the options of Node that are meant for it', async () => {
