@@ -30,9 +30,11 @@ const environment = {
   npm_config_cache: process.env.npm_config_cache ?? join(homedir(), '.npm'),
 };
 
-step('install the tarball');
+step('lint and install the tarball');
 run(ROOT, 'npm', 'pack', '--pack-destination', directory.path);
 const [tarball = ''] = globSync(join(directory.path, '*.tgz'));
+run(ROOT, 'npx', 'publint', 'run', '--strict', tarball);
+run(ROOT, 'npx', 'attw', tarball);
 install(project, '--strict-allow-scripts', tarball);
 const installed = globSync('node_modules/{[!@.]*,@*/*}', { cwd: project });
 if (installed.length !== 1) throw new Error(`more than one package: ${installed.join(', ')}`);

@@ -1,0 +1,38 @@
+/** `npm run test:cluster`: the tests that need a real API server, a released version or another program. */
+import { findHelm } from './chart/helm.ts';
+import { findPrometheus } from './chart/prometheus.ts';
+import { cacheRoot, findBinaries, findElector, findKubectl } from './cluster/binaries.ts';
+import { ClusterUnavailableError } from './cluster/errors.ts';
+import { ReleasedUnavailableError, findReleased } from './compatibility/builds.ts';
+import { runProjects } from './run-projects.ts';
+
+process.stderr.write(`\
+These tests take about 15 minutes on two cores. The first run takes up to 20
+minutes longer, because it downloads and builds:
+  with Go    etcd, kube-apiserver, kubectl, a client-go elector, Helm, kind and
+             Prometheus' rule engine
+  with npm   the released versions of leasehold, from the history of this clone
+They are cached in ${cacheRoot()}. No system package is installed.
+Tests that need Chromium, PostgreSQL, MariaDB, MySQL, Redis or Python name the
+program if it is missing. CONTRIBUTING.md lists the packages.
+
+`);
+
+process.exitCode = (await buildPrograms())
+  ? await runProjects(['external', 'compatibility-*', 'cluster*', 'chaos'])
+  : 1;
+
+/** Builds before the first test and one at a time, because each build uses all cores. Reports what is missing. */
+async function buildPrograms(): Promise<boolean> {
+  const builds = [findBinaries, findElector, findKubectl, findHelm, findPrometheus, findReleased];
+  try {
+    for (const build of builds) await build();
+    return true;
+  } catch (error) {
+    if (error instanceof ClusterUnavailableError || error instanceof ReleasedUnavailableError) {
+      console.error(error.message);
+      return false;
+    }
+    throw error;
+  }
+}
