@@ -1,16 +1,18 @@
 /**
  * Checks that what the docs point to is there: files and headings that they link to, paths, scripts of
- * npm and modules that they name, and the pages of docs/ that code names.
+ * npm and modules that they name, and the pages of docs/ that code names. Also checks that the index
+ * links to every page of docs/.
  */
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 
 const PAGES = [
-  ...['README.md', 'CONTRIBUTING.md', 'CHANGELOG.md', join('src', 'README.md')],
+  ...['README.md', 'CONTRIBUTING.md', 'CHANGELOG.md', 'SECURITY.md', join('src', 'README.md')],
   join('charts', 'leasehold', 'README.md'),
   ...globSync('{docs,examples}/**/*.md'),
   ...globSync('clients/*/README.md'),
 ];
+const INDEX = join('docs', 'README.md');
 const CODE = globSync('{src,test,bench,demo,examples,scripts}/**/*.ts');
 const { scripts, files } = JSON.parse(readFileSync('package.json', 'utf8')) as {
   scripts: Record<string, string>;
@@ -23,6 +25,7 @@ const packed = new Set(
 
 const texts = new Map(PAGES.map((page) => [page, readFileSync(page, 'utf8')]));
 const anchors = new Map([...texts].map(([page, text]) => [page, anchorsOf(text)]));
+const indexed = new Set([INDEX]);
 const wrong: string[] = [];
 let count = 0;
 
@@ -32,6 +35,7 @@ for (const [page, text] of texts) {
     const [path = '', anchor] = target.split('#');
     const file = path === '' ? page : join(dirname(page), path);
     check(page, `the file ${target}`, existsSync(file));
+    if (page === INDEX) indexed.add(file);
     if (packed.has(page)) check(page, `${target} in the package`, packed.has(relative('.', file)));
     if (anchor !== undefined) {
       check(page, `the heading ${target}`, anchors.get(file)?.has(anchor) ?? false);
@@ -53,6 +57,9 @@ for (const [page, text] of texts) {
   for (const [, script = ''] of text.matchAll(/npm run ([\w:-]+)/g)) {
     check(page, `npm run ${script}`, script in scripts);
   }
+}
+for (const page of globSync('docs/**/*.md')) {
+  if (!indexed.has(page)) wrong.push(`${INDEX} has no link to ${page}: add the page to the index`);
 }
 for (const file of CODE) {
   for (const [path] of readFileSync(file, 'utf8').matchAll(/\bdocs\/[\w/-]+\.md/g)) {
