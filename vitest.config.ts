@@ -20,8 +20,8 @@ const REAL_ONLY = [
 /** These files need a program besides Node. */
 const NEED_PROGRAMS = [
   'test/**/*.external.test.ts',
-  'test/embedded/{bash-processes,cli-resign,dashboard,elector,kubectl}.test.ts',
-  'test/real/{cli-contract,cli-terminal}.test.ts',
+  'test/embedded/{bash-processes,dashboard,elector,kubectl}.test.ts',
+  'test/real/cli-terminal.test.ts',
   'test/examples/fence-{mysql,postgres}.test.ts',
 ];
 
@@ -109,7 +109,7 @@ export default defineConfig({
         name: 'external',
         include: [...NEED_PROGRAMS, ...SLOW],
         // The project `cluster` has these.
-        exclude: ['test/real/**', 'test/examples/plays*', TIMING],
+        exclude: ['test/real/**', 'test/examples/plays*'],
         ...onEmbeddedServer,
         ...ioBound,
       },
@@ -134,6 +134,7 @@ export default defineConfig({
         ...ioBound,
         ...timeouts,
       })),
+      { name: 'cluster-timing', include: [TIMING], ...onRealServer, ...serial },
       { name: 'chaos', include: ['test/chaos/chaos.test.ts'], ...serial },
       // npm run e2e
       { name: 'e2e', include: ['test/e2e/**/*.test.ts'], fileParallelism: false, ...timeouts },
