@@ -1,24 +1,31 @@
-import { chart, runHelm } from '../chart/helm.ts';
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+import { chart, findHelm, root } from '../chart/helm.ts';
 import { eventually } from '../cli/program.ts';
+import { helmEnvironment, imageFlags } from './helm.ts';
 import type { Line } from './story.ts';
 import type { World } from './world.ts';
 
 const component = 'app.kubernetes.io/component=operator';
 
+export async function helmPath({ surroundings }: World): Promise<string> {
+  return surroundings.helm ?? findHelm();
+}
+
 /** Runs Helm in the namespace of a test. */
-export function helm(world: World, ...words: readonly string[]): Promise<string> {
-  return runHelm(words, {
-    KUBECONFIG: world.surroundings.kubeconfig,
+export async function helm(world: World, ...words: readonly string[]): Promise<string> {
+  const env = {
+    ...helmEnvironment(world.surroundings.kubeconfig),
     HELM_NAMESPACE: world.namespace,
-  });
+  };
+  const { stdout } = await promisify(execFile)(await helmPath(world), words, { cwd: root, env });
+  return stdout;
 }
 
 /** The chart's values for the image that is tested, and the namespace of the test alone. */
 export function ownValues({ surroundings, namespace }: World): string[] {
-  const [, repository = '', tag = ''] = /^(.+):([^:/]+)$/.exec(surroundings.image) ?? [];
   return [
-    // A tag of digits alone is no number.
-    ...['--set-string', `image.repository=${repository},image.tag=${tag}`],
+    ...imageFlags(surroundings.image),
     ...['--set', `operator.namespaces={${namespace}},operator.verbose=true`],
   ];
 }

@@ -1,7 +1,7 @@
 /**
- * `npm run e2e`: the suite on a cluster with nodes. That is the one of LEASEHOLD_E2E_KUBECONFIG, such as one of kind, with
- * the image LEASEHOLD_E2E_IMAGE that its nodes have or can pull; else a node of this machine. Says in one line what is
- * missing.
+ * `npm run e2e`: runs the suite on a cluster with nodes. With `--kind`, that is the cluster of `npm run kind`. Otherwise
+ * it is the one of LEASEHOLD_E2E_KUBECONFIG, whose nodes have or can pull LEASEHOLD_E2E_IMAGE, or by default a node on
+ * this machine. Other arguments go to vitest.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -10,12 +10,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { findKubectl } from '../cluster/binaries.ts';
 import { ClusterProcessError, ClusterUnavailableError } from '../cluster/errors.ts';
-import { type Builder, findDaemonlessBuilder } from '../cluster/image/builder.ts';
+import { type Builder, dockerBuilder, findDaemonlessBuilder } from '../cluster/image/builder.ts';
 import { buildClientsImage, buildProjectImage } from '../cluster/image/project.ts';
+import { ensureCluster, loadImage, requireTools } from '../cluster/kind/kind.ts';
 import { startNode } from '../cluster/node/node.ts';
 import { findHostPrograms } from '../cluster/node/packages.ts';
 import { type Surroundings, surroundingsVariable } from './surroundings.ts';
 
+const KIND_FLAG = '--kind';
+const args = process.argv.slice(2);
 const image = 'leasehold.test/leasehold:e2e';
 const publicPython = 'docker.io/library/python:3-slim';
 const clientsImage = 'leasehold.test/clients:e2e';
@@ -28,6 +31,14 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) {
   process.on(signal, () => {
     interruption.abort(new ClusterUnavailableError('interrupted'));
   });
+}
+
+/** Leaves the cluster running after the suite, for the next run. */
+async function startOnKind(directory: string): Promise<Surroundings> {
+  const tools = await requireTools();
+  const kubeconfig = await ensureCluster();
+  await loadImage(await buildImage(dockerBuilder, directory));
+  return { ...tools, kubeconfig, image, python: publicPython };
 }
 
 /** @param ends - gets what is to be ended after the suite */
@@ -80,7 +91,8 @@ async function buildImage(builder: Builder, directory: string): Promise<string> 
 
 /** Runs the suite; resolves with its exit code. */
 async function runSuite(path: string): Promise<number> {
-  const vitest = spawn('vitest', ['run', '--project', 'e2e', ...process.argv.slice(2)], {
+  const vitestArgs = args.filter((arg) => arg !== KIND_FLAG);
+  const vitest = spawn('vitest', ['run', '--project', 'e2e', ...vitestArgs], {
     stdio: 'inherit',
     env: { ...process.env, [surroundingsVariable]: path },
   });
@@ -91,10 +103,11 @@ async function runSuite(path: string): Promise<number> {
 
 async function main(directory: string): Promise<void> {
   await using ends = new AsyncDisposableStack();
-  const surroundings = await start(directory, ends);
-  const kubectl = await findKubectl();
+  const surroundings = args.includes(KIND_FLAG)
+    ? await startOnKind(directory)
+    : { ...(await start(directory, ends)), kubectl: await findKubectl() };
   const path = join(directory, 'surroundings.json');
-  await writeFile(path, JSON.stringify({ ...surroundings, kubectl }));
+  await writeFile(path, JSON.stringify(surroundings));
   process.exitCode = interrupted.aborted ? 1 : await runSuite(path);
 }
 

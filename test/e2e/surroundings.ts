@@ -10,6 +10,8 @@ export interface Surroundings {
   /** Of an admin. */
   readonly kubeconfig: string;
   readonly kubectl: string;
+  /** The path of Helm. Default: the pinned version, built with Go. */
+  readonly helm?: string;
   /** Of leasehold, which the nodes have, or can pull. */
   readonly image: string;
   /** An image with Python, which the nodes have, or can pull. */

@@ -20,9 +20,11 @@ export interface Builder {
   save(tag: string, archive: string): Promise<void>;
 }
 
+export const dockerBuilder: Builder = builder('docker', [], ['docker', 'save', '--output']);
+
 /** @throws ClusterUnavailableError when there is none */
 export async function findBuilder(): Promise<Builder> {
-  if (await hasDocker()) return builder('docker', [], ['docker', 'save', '--output']);
+  if (await hasDocker()) return dockerBuilder;
   return findDaemonlessBuilder();
 }
 
@@ -44,7 +46,7 @@ export async function findDaemonlessBuilder(): Promise<Builder> {
 }
 
 /** Whether a Docker daemon answers: its client alone is no use. */
-async function hasDocker(): Promise<boolean> {
+export async function hasDocker(): Promise<boolean> {
   if ((await findProgram('docker')) === undefined) return false;
   try {
     await runCommand('docker', 'info');

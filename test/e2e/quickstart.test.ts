@@ -1,0 +1,63 @@
+import { mkdtempDisposable } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { afterEach, expect, test } from 'vitest';
+import { eventually } from '../cli/program.ts';
+import { runCommand } from '../cluster/node/command.ts';
+import { helm, helmPath } from './operator.ts';
+import { deployExample, suggestCommands } from './quickstart.ts';
+import { useWorld } from './use-world.ts';
+
+const world = useWorld();
+
+afterEach(async () => {
+  const { client, namespace } = world();
+  await helm(world(), 'uninstall', namespace, '--ignore-not-found');
+  // The chart keeps its ClusterRoles after an uninstall.
+  const selector = `labelSelector=app.kubernetes.io%2Finstance%3D${namespace}`;
+  await client.expect('DELETE', `/apis/rbac.authorization.k8s.io/v1/clusterroles?${selector}`);
+});
+
+/** Waits until one of these Pods has the leader's label, and returns its name. */
+function leaderAmong(pods: readonly string[]): Promise<string> {
+  return eventually('a Pod with the leader label', async () => {
+    const labelled = await world().podsOf('leasehold.dev/leader=tickets');
+    return labelled.find((name) => pods.includes(name));
+  });
+}
+
+test('the steps of npm run kind deploy three replicas, redeploy them, and print commands that work', async () => {
+  const { surroundings, namespace } = world();
+  const target = { ...surroundings, helm: await helmPath(world()), namespace };
+  await deployExample(target);
+  const previous = await world().podsOf(`app.kubernetes.io/component=operator`);
+  previous.push(...(await world().pods('tickets')));
+  expect(previous).toHaveLength(5);
+
+  await deployExample(target);
+  await eventually('the replacement of all Pods', async () =>
+    (await world().podsOf('')).every((name) => !previous.includes(name)),
+  );
+  const pods = await world().pods('tickets');
+  expect(pods).toHaveLength(3);
+  const leader = await leaderAmong(pods);
+
+  await using plugins = await mkdtempDisposable(join(tmpdir(), "leasehold's plugins "));
+  const lines = (await suggestCommands(target, plugins.path)).split('\n');
+  const exports = lines.filter((line) => line.includes('export '));
+  const outputs: string[] = [];
+  for (const line of lines.slice(exports.length)) {
+    const path = `PATH=${dirname(surroundings.kubectl)}:${process.env.PATH ?? ''}`;
+    outputs.push(await runCommand('env', path, 'sh', '-ec', [...exports, line].join('\n')));
+    process.stdout.write(`$ ${line.trim()}\n${outputs.at(-1) ?? ''}`);
+  }
+
+  const [podList, leases, before, deletion, after] = outputs;
+  expect(podList).toMatch(new RegExp(`^${leader} .* Running .* tickets$`, 'm'));
+  expect(leases).toMatch(new RegExp(`^tickets +${leader}`, 'm'));
+  expect(before).toMatch(new RegExp(`^tickets .*${leader}`, 'm'));
+  expect(deletion).toContain(`"${leader}" deleted`);
+  const successor = await leaderAmong(await world().pods('tickets'));
+  expect(successor).not.toBe(leader);
+  expect(after).toMatch(new RegExp(`^tickets .*${successor}`, 'm'));
+});
