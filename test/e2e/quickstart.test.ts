@@ -30,7 +30,7 @@ test('the steps of npm run kind deploy three replicas, redeploy them, and print 
   const { surroundings, namespace } = world();
   const target = { ...surroundings, helm: await helmPath(world()), namespace };
   await deployExample(target);
-  const previous = await world().podsOf(`app.kubernetes.io/component=operator`);
+  const previous = await world().podsOf('app.kubernetes.io/component=operator');
   previous.push(...(await world().pods('tickets')));
   expect(previous).toHaveLength(5);
 
@@ -45,19 +45,21 @@ test('the steps of npm run kind deploy three replicas, redeploy them, and print 
   await using plugins = await mkdtempDisposable(join(tmpdir(), "leasehold's plugins "));
   const lines = (await suggestCommands(target, plugins.path)).split('\n');
   const exports = lines.filter((line) => line.includes('export '));
-  const outputs: string[] = [];
-  for (const line of lines.slice(exports.length)) {
-    const path = `PATH=${dirname(surroundings.kubectl)}:${process.env.PATH ?? ''}`;
-    outputs.push(await runCommand('env', path, 'sh', '-ec', [...exports, line].join('\n')));
-    process.stdout.write(`$ ${line.trim()}\n${outputs.at(-1) ?? ''}`);
-  }
+  const commands = lines.slice(exports.length);
+  const path = `PATH=${dirname(surroundings.kubectl)}:${process.env.PATH ?? ''}`;
+  const runNext = async (): Promise<string> => {
+    const command = commands.shift()?.trim() ?? 'false';
+    const output = await runCommand('env', path, 'sh', '-ec', [...exports, command].join('\n'));
+    process.stdout.write(`$ ${command}\n${output}`);
+    return output;
+  };
 
-  const [podList, leases, before, deletion, after] = outputs;
-  expect(podList).toMatch(new RegExp(`^${leader} .* Running .* tickets$`, 'm'));
-  expect(leases).toMatch(new RegExp(`^tickets +${leader}`, 'm'));
-  expect(before).toMatch(new RegExp(`^tickets .*${leader}`, 'm'));
-  expect(deletion).toContain(`"${leader}" deleted`);
+  expect(await runNext()).toMatch(new RegExp(`^${leader} .* Running .* tickets$`, 'm'));
+  expect(await runNext()).toMatch(new RegExp(`^tickets +${leader}`, 'm'));
+  expect(await runNext()).toMatch(new RegExp(`^tickets .*${leader}`, 'm'));
+  expect(await runNext()).toContain(`"${leader}" deleted`);
   const successor = await leaderAmong(await world().pods('tickets'));
   expect(successor).not.toBe(leader);
-  expect(after).toMatch(new RegExp(`^tickets .*${successor}`, 'm'));
+  expect(await runNext()).toMatch(new RegExp(`^tickets .*${successor}`, 'm'));
+  expect(commands).toEqual([]);
 });

@@ -1,12 +1,12 @@
 /** The steps of `npm run kind` that follow loading the image. They work on any cluster, so the suite tests them. */
-import { cp, mkdtempDisposable, rm, symlink, writeFile } from 'node:fs/promises';
+import { cp, mkdtempDisposable, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { chart, root } from '../chart/helm.ts';
 import { runAloud, runCommand } from '../cluster/node/command.ts';
 import { helmEnvironment, imageFlags } from './helm.ts';
 
-export interface Target {
+interface Target {
   readonly kubeconfig: string;
   readonly kubectl: string;
   readonly helm: string;
@@ -23,6 +23,7 @@ export async function deployExample(target: Target): Promise<void> {
   const { kubeconfig, kubectl, helm, image, namespace } = target;
   // A rebuilt image keeps its tag, so only this annotation makes the Deployments replace their Pods.
   const deployedAt = new Date().toISOString();
+  process.stderr.write(`Installing the chart in namespace ${namespace} ...\n`);
   await runAloud(
     helm,
     [
@@ -33,7 +34,8 @@ export async function deployExample(target: Target): Promise<void> {
       ...['--set-string', `operator.podAnnotations.deployed-at=${deployedAt}`],
       ...['--wait', '--timeout', TIMEOUT],
     ],
-    { cwd: root, env: helmEnvironment(kubeconfig) },
+    // Hide the chart's notes: their commands name no context, so they would reach the user's current cluster.
+    { cwd: root, env: helmEnvironment(kubeconfig), stdio: ['ignore', 'ignore', 'inherit'] },
   );
 
   await using overlay = await mkdtempDisposable(join(tmpdir(), 'leasehold-example-'));
@@ -91,15 +93,16 @@ function kustomization({ image, namespace }: Target, deployedAt: string): object
  * Returns shell commands to try on the example. Each names the context, so it fails rather than reach another cluster
  * if the user skips the exports.
  *
- * @param pluginDirectory - gets a link to the kubectl plugin that `npm ci` has built
+ * @param pluginDirectory - gets a script that starts the kubectl plugin of this checkout
  */
 export async function suggestCommands(
   { kubeconfig, kubectl, namespace }: Target,
   pluginDirectory: string,
 ): Promise<string> {
-  const plugin = join(pluginDirectory, 'kubectl-leasehold');
-  await rm(plugin, { force: true });
-  await symlink(join(root, 'dist/cli/kubectl-plugin.js'), plugin);
+  // The `node` in the user's PATH may be too old, so the plugin runs on the one that npm scripts use.
+  const plugin = [process.execPath, join(root, 'src/cli/kubectl-plugin.ts')].map(shellQuote);
+  const script = `#!/bin/sh\nexec ${plugin.join(' ')} "$@"\n`;
+  await writeFile(join(pluginDirectory, 'kubectl-leasehold'), script, { mode: 0o755 });
   const context = await runCommand(
     kubectl,
     'config',
@@ -114,7 +117,8 @@ export async function suggestCommands(
     `kubectl get pods ${flags} -L leasehold.dev/leader`,
     `kubectl get leases ${flags}`,
     `kubectl leasehold ls ${flags}`,
-    `kubectl delete pod ${flags} -l leasehold.dev/leader`,
+    // The leader resigns at once, but its Pod serves for 20 more seconds.
+    `kubectl delete pod ${flags} -l leasehold.dev/leader --wait=false`,
     `kubectl leasehold ls ${flags}`,
   ]
     .map((line) => `  ${line}`)

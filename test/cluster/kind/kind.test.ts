@@ -33,7 +33,10 @@ beforeEach(async () => {
   await writeFile(join(home, 'config'), USER_KUBECONFIG);
   await symlink(kind, join(home, 'bin/kind'));
   await symlink(join(import.meta.dirname, 'fake-docker.sh'), join(home, 'bin/docker'));
-  await fake('helm', 'echo "helm $KUBECONFIG [$HELM_KUBECONTEXT] $*" >>"$CALLS"');
+  await fake(
+    'helm',
+    'echo "helm $KUBECONFIG [$HELM_KUBECONTEXT] $*" >>"$CALLS"; echo "  kubectl from the notes"',
+  );
   await fake('kubectl', 'echo "kubectl $*" >>"$CALLS"; echo kind-leasehold');
 });
 
@@ -86,12 +89,12 @@ test('creates one node, reuses it, and deletes it', async () => {
 });
 
 test("no executed or printed command uses the user's current context", async () => {
-  const output = await succeed(KIND_SCRIPT);
+  const { output, errors } = await run(KIND_SCRIPT);
   expect(await calls('helm')).toEqual([expect.stringContaining(`helm ${kubeconfig} [] `)]);
   const executed = await calls('kubectl');
   expect(executed).not.toEqual([]);
   for (const line of executed) expect(line).toContain(`--kubeconfig ${kubeconfig}`);
-  const printed = output.split('\n').filter((line) => line.startsWith('  kubectl '));
+  const printed = (errors + output).split('\n').filter((line) => /^\s*kubectl /.test(line));
   expect(printed).not.toEqual([]);
   for (const line of printed) expect(line).toContain('--context kind-leasehold');
 });
