@@ -40,7 +40,7 @@ export async function runSuite(
   const vitest = spawn(
     'vitest',
     [
-      ...['run', '--project', 'cluster', '--reporter=default', '--reporter=json'],
+      ...['run', '--project', 'cluster*', '--reporter=default', '--reporter=json'],
       ...[`--outputFile.json=${report}`, `test/${suite}/`],
     ],
     {
