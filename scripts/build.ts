@@ -46,6 +46,8 @@ const parts = [
   test: new RegExp(`/src/${name}/(?!access/)`),
 }));
 
+const CLIENT_NODE = '@kubernetes/client-node';
+
 const isNest = (id: string): boolean => id.startsWith('@nestjs/');
 
 /** Only the HTTP client of Kubernetes' library uses it, and leasehold has its own. */
@@ -109,15 +111,20 @@ async function declare(): Promise<void> {
       }),
     ],
     platform: 'node',
-    external: isNest,
+    external: (id) => isNest(id) || id.startsWith(CLIENT_NODE),
     checks: { bundlerTimings: false },
   });
-  await build.write({
+  const { output } = await build.write({
     dir: directory,
     minifyInternalExports: false,
     chunkFileNames: '[name].d.ts',
   });
   await build.close();
+  for (const file of output) {
+    if (file.type === 'chunk' && file.code.includes(`"${CLIENT_NODE}`)) {
+      throw new Error(`${file.fileName} imports ${CLIENT_NODE}, which users need not install`);
+    }
+  }
 }
 
 /**

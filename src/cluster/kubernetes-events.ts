@@ -1,5 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { hostname } from 'node:os';
+import type { CoreV1Event, V1ObjectReference } from '@kubernetes/client-node';
+import type { Wire } from '../formats/wire.ts';
 import type { Outcome } from './outcome.ts';
 import type { Requests } from './transport.ts';
 
@@ -16,13 +18,11 @@ const MOST_NAME_CHARACTERS = 230;
 const DEADLINE_MS = 3_000;
 const COMPONENT = 'leasehold';
 
-export interface EventSubject {
-  readonly apiVersion: string;
-  readonly kind: string;
-  readonly namespace: string;
-  readonly name: string;
-  readonly uid?: string | undefined;
-  readonly resourceVersion?: string | undefined;
+export interface EventSubject extends Required<
+  Pick<V1ObjectReference, 'apiVersion' | 'kind' | 'namespace' | 'name'>
+> {
+  readonly uid?: V1ObjectReference['uid'];
+  readonly resourceVersion?: V1ObjectReference['resourceVersion'];
 }
 
 export interface WrittenEvent {
@@ -70,7 +70,7 @@ export function writeEvent(
       firstTimestamp: toTheSecond(firstAt),
       lastTimestamp: toTheSecond(wall),
       count,
-    },
+    } satisfies Wire<Omit<CoreV1Event, 'involvedObject'>> & { involvedObject: EventSubject },
   });
 }
 
@@ -87,7 +87,7 @@ export function repeatEvent(
     path: `/api/v1/namespaces/${namespace}/events/${name}`,
     contentType: 'application/merge-patch+json',
     deadline: DEADLINE_MS,
-    body: { count, lastTimestamp: toTheSecond(wall), message },
+    body: { count, lastTimestamp: toTheSecond(wall), message } satisfies Partial<Wire<CoreV1Event>>,
   });
 }
 

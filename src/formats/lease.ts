@@ -1,43 +1,29 @@
-/** The fields of a `coordination.k8s.io/v1` Lease that leasehold reads or writes, as JSON. */
-export interface Lease {
-  apiVersion?: string;
-  kind?: string;
+import type {
+  V1Lease,
+  V1LeaseSpec,
+  V1ManagedFieldsEntry,
+  V1ObjectMeta,
+  V1OwnerReference,
+} from '@kubernetes/client-node';
+import type { Wire } from './wire.ts';
+
+/** A `coordination.k8s.io/v1` Lease, as JSON. */
+export interface Lease extends Pick<V1Lease, 'apiVersion' | 'kind'> {
   metadata: LeaseMetadata;
   spec?: LeaseSpec;
 }
 
-interface LeaseMetadata {
+interface LeaseMetadata extends Wire<Omit<V1ObjectMeta, 'managedFields'>> {
   name: string;
-  namespace?: string;
-  uid?: string;
-  resourceVersion?: string;
-  creationTimestamp?: string | null;
-  labels?: Record<string, string>;
-  annotations?: Record<string, string>;
-  ownerReferences?: readonly OwnerReference[];
   managedFields?: readonly ManagedFields[];
 }
 
-/** Times are MicroTime: RFC 3339 with exactly six fraction digits. */
-export interface LeaseSpec {
-  holderIdentity?: string | null;
-  leaseDurationSeconds?: number | null;
-  acquireTime?: string | null;
-  renewTime?: string | null;
-  leaseTransitions?: number | null;
-  strategy?: string | null;
-  preferredHolder?: string | null;
-}
+/** Times are MicroTime: RFC 3339 with exactly six fraction digits. In a merge patch, null removes a field. */
+export type LeaseSpec = { [Key in keyof V1LeaseSpec]: Wire<V1LeaseSpec[Key]> | null };
 
-export interface OwnerReference {
-  apiVersion: string;
-  kind: string;
-  name: string;
-  uid: string;
-}
+export type OwnerReference = Wire<V1OwnerReference>;
 
-export interface ManagedFields {
-  manager?: string;
+export interface ManagedFields extends Wire<V1ManagedFieldsEntry> {
   time?: string;
   fieldsV1?: Record<string, unknown>;
 }

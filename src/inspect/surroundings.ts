@@ -1,3 +1,5 @@
+import type { CoreV1Event, V1Pod } from '@kubernetes/client-node';
+import type { Wire } from '../formats/wire.ts';
 import { isMissing } from '../cluster/outcome.ts';
 import type { Transport } from '../cluster/transport.ts';
 import type { SessionFacts } from './facts.ts';
@@ -10,18 +12,7 @@ import type { SessionFacts } from './facts.ts';
 const DEADLINE_MS = 3_000;
 const MOST_EVENTS = 100;
 
-interface KubernetesEvent {
-  readonly type?: string;
-  readonly reason?: string;
-  readonly message?: string;
-  readonly count?: number;
-  readonly firstTimestamp?: string | null;
-  readonly lastTimestamp?: string | null;
-  readonly eventTime?: string | null;
-  readonly series?: { readonly count?: number; readonly lastObservedTime?: string } | null;
-  readonly source?: { readonly component?: string };
-  readonly reportingComponent?: string;
-}
+type KubernetesEvent = Wire<CoreV1Event>;
 
 /**
  * The Events about a Lease, in order of time. Undefined if they cannot be read. Sends one
@@ -62,15 +53,7 @@ export async function isNamespaceMissing(transport: Transport, name: string): Pr
   return isMissing(await transport.request({ method: 'GET', path, deadline: DEADLINE_MS }));
 }
 
-interface KubernetesPod {
-  readonly spec?: { readonly nodeName?: string };
-  readonly status?: {
-    readonly containerStatuses?: readonly {
-      readonly name: string;
-      readonly state?: { readonly running?: { readonly startedAt?: string } };
-    }[];
-  };
-}
+type KubernetesPod = Wire<V1Pod>;
 
 export interface PodNow {
   readonly node: string | undefined;

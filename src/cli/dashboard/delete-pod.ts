@@ -1,6 +1,8 @@
+import type { V1Pod } from '@kubernetes/client-node';
 import { invalid } from '../../base/errors.ts';
 import { isMissing } from '../../cluster/outcome.ts';
 import { errorOf, foundBy } from '../../cluster/status-error.ts';
+import type { Wire } from '../../formats/wire.ts';
 import { listLeases } from '../../inspect/list.ts';
 import { Snapshot } from '../../inspect/snapshot.ts';
 import { EXIT } from '../exit-codes.ts';
@@ -11,18 +13,7 @@ import type { Action } from './messages.ts';
 const DNS_NAME = /^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$/;
 const MOST_NAMES = 10;
 
-interface Pod {
-  readonly metadata: {
-    readonly uid?: string;
-    readonly ownerReferences?: readonly {
-      readonly kind?: string;
-      readonly name?: string;
-      readonly controller?: boolean;
-    }[];
-  };
-  readonly spec?: { readonly nodeName?: string };
-  readonly status?: { readonly phase?: string };
-}
+type Pod = Wire<V1Pod & Required<Pick<V1Pod, 'metadata'>>>;
 
 /** Deletes the Pod that the user saw, as `kubectl delete pod` does: it may release its locks before it ends. */
 export async function deletePod(

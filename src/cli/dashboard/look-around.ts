@@ -1,3 +1,11 @@
+import type {
+  V1ContainerStateTerminated,
+  V1ContainerStatus,
+  V1DeploymentSpec,
+  V1ObjectMeta,
+  V1PodStatus,
+} from '@kubernetes/client-node';
+import type { Wire } from '../../formats/wire.ts';
 import type { Transport } from '../../cluster/transport.ts';
 import type { Lease } from '../../formats/lease.ts';
 import { HOLDER_PREFIX, parseRecord } from '../../formats/record.ts';
@@ -123,36 +131,17 @@ export function damageIn(lease: Lease): Damage[] {
   });
 }
 
-interface Ended {
-  readonly reason?: string;
-  readonly exitCode?: number;
-  readonly finishedAt?: string | null;
-}
-
-interface ContainerState {
-  readonly waiting?: { readonly reason?: string };
-  readonly terminated?: Ended;
-}
+type Ended = Wire<V1ContainerStateTerminated>;
 
 export interface Pod {
-  readonly metadata: { readonly name: string };
-  readonly status?: {
-    readonly reason?: string;
-    readonly message?: string;
-    readonly conditions?: readonly {
-      readonly type: string;
-      readonly status: string;
-      readonly message?: string;
-    }[];
-    readonly containerStatuses?: readonly {
-      readonly state?: ContainerState;
-      readonly lastState?: ContainerState;
-    }[];
+  readonly metadata: Required<Pick<V1ObjectMeta, 'name'>>;
+  readonly status?: Wire<Pick<V1PodStatus, 'reason' | 'message' | 'conditions'>> & {
+    readonly containerStatuses?: Wire<Pick<V1ContainerStatus, 'state' | 'lastState'>[]>;
   };
 }
 
 interface Deployment {
-  readonly spec?: { readonly replicas?: number };
+  readonly spec?: Pick<V1DeploymentSpec, 'replicas'>;
 }
 
 /** The Pods of all lock servers, by the keys of these. Sends two GETs for each; needs `list` on deployments and pods. */
