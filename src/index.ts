@@ -1,6 +1,7 @@
 // `docs/reference.md` has the same order.
 export { connect } from './api/connect.ts';
 export type { ConnectOptions } from './api/options.ts';
+export type { KubeConfigLike } from './cluster/access/kubeconfig-like.ts';
 export { Leasehold } from './api/leasehold.ts';
 export type { Lock, LockOptions, AcquireOptions, TryOptions, ReleaseRequest } from './lock/lock.ts';
 export type { Held } from './lock/held.ts';

@@ -1,14 +1,15 @@
 import type { Duration } from '../base/duration.ts';
 import type { Observer } from '../base/events.ts';
+import type { KubeConfigLike } from '../cluster/access/kubeconfig-like.ts';
 import type { EventLogger } from './log.ts';
 
 /** Options of `connect`. */
 export interface ConnectOptions {
   /**
-   * A kubeconfig file. The default is the service account of a Pod, and elsewhere what kubectl uses: `KUBECONFIG`, or
-   * `~/.kube/config`.
+   * A kubeconfig file, or a `KubeConfig` of `@kubernetes/client-node`, whose credentials may change later. The default is
+   * the service account of a Pod, and elsewhere what kubectl uses: `KUBECONFIG`, or `~/.kube/config`.
    */
-  readonly kubeconfig?: string;
+  readonly kubeconfig?: string | KubeConfigLike;
   /** A context of the kubeconfig. The default is its current context. */
   readonly context?: string;
   /** The namespace of the Leases. The default is that of the Pod or the context. */

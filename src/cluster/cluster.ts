@@ -5,6 +5,7 @@ import { checkNamespace } from '../formats/lease-name.ts';
 import type { ClusterAccess } from './sockets.ts';
 import { Transport } from './transport.ts';
 import { inClusterAccess, isInCluster } from './access/in-cluster.ts';
+import type { KubeConfigLike } from './access/kubeconfig-like.ts';
 import { systemClock } from './system-clock.ts';
 
 /** As in the options of `connect`. */
@@ -27,6 +28,11 @@ export interface Overrides {
   readonly requestTimeout?: string;
 }
 
+/** A choice that may have a `KubeConfig` object in place of a file. */
+interface OpenOptions extends Omit<ClusterChoice, 'kubeconfig'>, Overrides {
+  readonly kubeconfig?: string | KubeConfigLike | undefined;
+}
+
 /** Access to one API server, without a session. */
 export interface Cluster {
   readonly access: ClusterAccess;
@@ -43,7 +49,7 @@ export interface Cluster {
  *
  * @throws LeaseholdError `CONFIGURATION`, `INVALID_ARGUMENT`
  */
-export async function openCluster(choice: ClusterChoice & Overrides): Promise<Cluster> {
+export async function openCluster(choice: OpenOptions): Promise<Cluster> {
   if (choice.namespace !== undefined) checkNamespace(choice.namespace);
   const limit = limitOf(choice.requestTimeout);
   const clock = systemClock();
@@ -51,7 +57,8 @@ export async function openCluster(choice: ClusterChoice & Overrides): Promise<Cl
   const namespace = choice.namespace ?? access.namespace;
   checkNamespace(namespace);
   const { kubeconfig, context, cluster, user, as, asGroup, asUid } = choice;
-  const file = kubeconfig && resolve(kubeconfig);
+  // Another process cannot use an object. The supervisor then uses its default credentials, if they are for the same server.
+  const file = typeof kubeconfig === 'string' ? resolve(kubeconfig) : undefined;
   return {
     access,
     transport: new Transport(access, clock, limit),
@@ -66,7 +73,7 @@ function limitOf(text = '0'): number | undefined {
   return milliseconds(duration, '--request-timeout') || undefined;
 }
 
-async function accessOf(choice: ClusterChoice & Overrides, clock: Clock): Promise<ClusterAccess> {
+async function accessOf(choice: OpenOptions, clock: Clock): Promise<ClusterAccess> {
   const { kubeconfig, context, cluster, user, as, asGroup, asUid } = choice;
   const isChosen = [kubeconfig, context, cluster, user].some((one) => one !== undefined);
   const inPod = !isChosen && isInCluster(process.env) && inClusterAccess(process.env, clock);

@@ -248,7 +248,7 @@ it('several kubeconfigs are merged, and of two entries of one name the first cou
   expect(readKubeconfig(undefined, undefined)).toMatchObject({
     context: 'a',
     cluster: { server: 'https://one' },
-    user: { 'client-key': files.path('two.key') },
+    user: { keyFile: files.path('two.key') },
   });
 });
 

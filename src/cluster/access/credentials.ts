@@ -1,8 +1,8 @@
 import type { AgentOptions } from 'node:https';
 import type { Clock } from '../../base/clock.ts';
 import type { ClusterAccess } from '../sockets.ts';
-import { contents, isFields, text } from './kubeconfig-fields.ts';
-import type { KubeconfigContext } from './kubeconfig-file.ts';
+import { contents, isFields } from './kubeconfig-fields.ts';
+import type { KubeconfigContext } from './kubeconfig-context.ts';
 import { reread } from './reread.ts';
 
 /** Number of calls that may hang side by side. Each further one starts after twice the time. */
@@ -117,14 +117,13 @@ export async function credentialsOf(config: KubeconfigContext, clock: Clock): Pr
   if (isFields(user.exec)) {
     const { execPlugin } = await import('./exec-plugin.ts');
     const plugin = execPlugin(config, user.exec, clock);
-    const token = text(user, 'token');
-    const hasCertificate =
-      text(user, 'client-certificate-data') ?? text(user, 'client-certificate');
+    const { token } = user;
+    const hasCertificate = user.certData ?? user.certFile;
     const own = { authorization: bearer(token), certificate: {}, expiresAt: undefined };
     return givenCredentials(plugin, clock, (token ?? hasCertificate) ? own : undefined);
   }
-  if (isFields(user['auth-provider'])) {
-    // It loads a client library, which takes a third of a second and 90 MiB.
+  if (isFields(user.authProvider)) {
+    // Loaded on demand, because it includes client-node's authenticators and an OIDC client.
     const { authProvider } = await import('./auth-provider.ts');
     return givenCredentials(authProvider(config, clock), clock);
   }
@@ -135,14 +134,13 @@ function ownAuthorization(
   { source, user }: KubeconfigContext,
   clock: Clock,
 ): ClusterAccess['authorization'] {
-  const token = bearer(text(user, 'token'));
-  const file = text(user, 'tokenFile');
+  const token = bearer(user.token);
+  const file = user.tokenFile;
   if (file !== undefined) {
     // The token in the kubeconfig counts until the file can be read.
     return reread(clock, () => bearer(contents(source, 'tokenFile', file).toString()), token);
   }
-  const name = text(user, 'username');
-  const password = text(user, 'password');
+  const { username: name, password } = user;
   if (token !== undefined || (name ?? password) === undefined) return () => token;
   const basic = Buffer.from(`${name ?? ''}:${password ?? ''}`).toString('base64');
   return () => `Basic ${basic}`;

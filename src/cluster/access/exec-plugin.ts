@@ -7,7 +7,7 @@ import { stripVTControlCharacters } from 'node:util';
 import type { Clock } from '../../base/clock.ts';
 import type { Given, CredentialSource } from './credentials.ts';
 import { pem, flag, isFields, problem, text, texts, type Fields } from './kubeconfig-fields.ts';
-import type { KubeconfigContext } from './kubeconfig-file.ts';
+import type { KubeconfigContext } from './kubeconfig-context.ts';
 
 const API = 'client.authentication.k8s.io';
 /** leasehold uses only what all of these versions have. */
@@ -96,13 +96,14 @@ function clusterInfo({ source, cluster }: KubeconfigContext): object {
   const named = (Array.isArray(extensions) ? extensions : []).find(
     (item: unknown) => isFields(item) && text(item, 'name') === `${API}/exec`,
   ) as Fields | undefined;
+  const ca = pem(source, 'certificate-authority', cluster.caData, cluster.caFile);
   return {
-    server: text(cluster, 'server'),
-    'tls-server-name': text(cluster, 'tls-server-name'),
-    'insecure-skip-tls-verify': flag(cluster, 'insecure-skip-tls-verify') || undefined,
-    'certificate-authority-data': pem(source, cluster, 'certificate-authority')?.toString('base64'),
-    'proxy-url': text(cluster, 'proxy-url'),
-    'disable-compression': flag(cluster, 'disable-compression') || undefined,
+    server: cluster.server,
+    'tls-server-name': cluster.tlsServerName,
+    'insecure-skip-tls-verify': cluster.skipTLSVerify || undefined,
+    'certificate-authority-data': ca?.toString('base64'),
+    'proxy-url': cluster.proxyUrl,
+    'disable-compression': cluster.disableCompression || undefined,
     config: named?.extension ?? null,
   };
 }

@@ -93,11 +93,18 @@ export function problem(source: string, what: string, cause?: unknown): Leasehol
   return new LeaseholdError('CONFIGURATION', `${source}: ${what}`, { cause });
 }
 
-/** The value of `<key>-data`, or the content of the file that `<key>` names. */
-export function pem(source: string, fields: Fields, key: string): Buffer | undefined {
-  const data = text(fields, `${key}-data`);
+/**
+ * The decoded `data`, or else the content of the file at `path`.
+ *
+ * @param key - the name of the field, for messages
+ */
+export function pem(
+  source: string,
+  key: string,
+  data: string | undefined,
+  path: string | undefined,
+): Buffer | undefined {
   if (data !== undefined) return Buffer.from(data, 'base64');
-  const path = text(fields, key);
   if (path === undefined) return undefined;
   return contents(source, key, path);
 }

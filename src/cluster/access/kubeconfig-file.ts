@@ -2,6 +2,8 @@ import { readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { delimiter, dirname, resolve, sep } from 'node:path';
 import { textOf } from '../../base/errors.ts';
+import type { KubeconfigContext } from './kubeconfig-context.ts';
+import { parseCluster, parseUser } from './kubeconfig-entries.ts';
 import {
   checkFields,
   isFields,
@@ -11,16 +13,6 @@ import {
   type Shape,
 } from './kubeconfig-fields.ts';
 import { parseYaml } from './kubeconfig-yaml.ts';
-
-/** One context of a kubeconfig. Paths are absolute. */
-export interface KubeconfigContext {
-  /** The file, for messages. */
-  readonly source: string;
-  readonly context: string;
-  readonly namespace: string | undefined;
-  readonly cluster: Fields;
-  readonly user: Fields;
-}
 
 /** What counts in place of the context's own. */
 export interface KubeconfigOverrides {
@@ -91,7 +83,8 @@ const EXEC: Shape = {
 
 /**
  * Reads the same kubeconfig as kubectl: the given file, or else all files of `KUBECONFIG`, or else
- * `~/.kube/config`. If several files have an entry with the same name, the first one counts.
+ * `~/.kube/config`. If several files have an entry with the same name, the first one counts. Paths in
+ * the result are absolute.
  *
  * @param context - the current context if undefined
  * @throws LeaseholdError `CONFIGURATION`
@@ -167,8 +160,8 @@ function chosen(
     source,
     context: name,
     namespace: text(context, 'namespace'),
-    cluster: { ...cluster, server },
-    user: { ...named('users', 'user'), ...overrides.acting },
+    cluster: parseCluster({ ...cluster, server }),
+    ...parseUser({ ...named('users', 'user'), ...overrides.acting }),
   };
 }
 

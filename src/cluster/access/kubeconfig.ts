@@ -4,25 +4,30 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Clock } from '../../base/clock.ts';
 import { textOf } from '../../base/errors.ts';
 import type { ClusterAccess } from '../sockets.ts';
-import { credentialsOf, type Certificate, type Credentials } from './credentials.ts';
-import { environmentProxy } from './environment-proxy.ts';
-import { pem, flag, isFields, problem, text, texts, type Fields } from './kubeconfig-fields.ts';
 import {
-  readKubeconfig,
-  type KubeconfigContext,
-  type KubeconfigOverrides,
-} from './kubeconfig-file.ts';
+  credentialsOf,
+  givenCredentials,
+  type Certificate,
+  type Credentials,
+} from './credentials.ts';
+import { environmentProxy } from './environment-proxy.ts';
+import { isOwnCluster } from './in-cluster.ts';
+import type { KubeconfigContext, KubeconfigLoader } from './kubeconfig-context.ts';
+import { pem, isFields, problem, text, texts, type Fields } from './kubeconfig-fields.ts';
+import { readKubeconfig, type KubeconfigOverrides } from './kubeconfig-file.ts';
+import type { KubeConfigLike } from './kubeconfig-like.ts';
+import { objectLoader } from './kubeconfig-object.ts';
 import { proxyAt, wayThrough, type Proxy } from './proxy.ts';
 import { reread } from './reread.ts';
 
 export interface KubeconfigChoice extends KubeconfigOverrides {
-  readonly kubeconfig: string | undefined;
+  readonly kubeconfig: string | KubeConfigLike | undefined;
   readonly context: string | undefined;
 }
 
 /**
  * Access with a kubeconfig, like kubectl. If credentials are refused or a plugin fails, it reads
- * the kubeconfig again, as the context may have new ones.
+ * the kubeconfig again, as the context may have new ones. It reads a `KubeConfig` object before each request.
  *
  * @throws LeaseholdError `CONFIGURATION` if there is none, or it cannot be read
  */
@@ -30,21 +35,26 @@ export async function kubeconfigAccess(
   choice: KubeconfigChoice,
   clock: Clock,
 ): Promise<ClusterAccess> {
-  let config = readUsable(choice);
+  const loader = loaderOf(choice);
+  const credentialsFor = async (of: KubeconfigContext): Promise<Credentials> => {
+    const external = isPlainHttp(of) ? undefined : loader.credentialSource?.(of, clock);
+    return external ? givenCredentials(external, clock) : credentialsOf(of, clock);
+  };
+  let config = usable(loader.load(choice.context));
   const { source, context, cluster, namespace = 'default' } = config;
-  const server = text(cluster, 'server') ?? '';
+  const { server } = cluster;
   if (!URL.canParse(server) || !/^https?:/.test(server)) {
     throw problem(source, `server ${server} is not an http or https address`);
   }
-  let credentials = await credentialsOf(config, clock);
+  let credentials = await credentialsFor(config);
   // Report an invalid plugin here, and not at the first request.
   await credentials.authorization(false);
   const tls = reread(clock, () => tlsOf(config, credentials.certificate));
   const written = (): KubeconfigContext | undefined => {
     try {
-      const now = readUsable({ ...choice, context });
+      const now = usable(loader.load(context));
       // Credentials for another server must not be sent to this one.
-      const isAnother = text(now.cluster, 'server') !== server;
+      const isAnother = now.cluster.server !== server;
       return isAnother || isDeepStrictEqual(now, config) ? undefined : now;
     } catch {
       // The file may be incomplete while it is written.
@@ -55,7 +65,7 @@ export async function kubeconfigAccess(
   let next: { config: KubeconfigContext; credentials: Promise<Credentials> } | undefined;
   const replace = async (now: KubeconfigContext): Promise<void> => {
     if (!next || !isDeepStrictEqual(now, next.config)) {
-      next = { config: now, credentials: credentialsOf(now, clock) };
+      next = { config: now, credentials: credentialsFor(now) };
     }
     const given = await next.credentials.catch((error: unknown) => {
       // A file that it names may not exist yet.
@@ -76,12 +86,12 @@ export async function kubeconfigAccess(
       return tls();
     },
     get headers() {
-      return impersonation(config.user);
+      return impersonation(config.impersonation);
     },
-    ...wayThrough(proxyOf(config, server), server),
+    ...wayThrough(proxyOf(config, loader), server),
     async authorization(refused) {
       const { certificate } = credentials;
-      const now = refused || hasFailed ? written() : undefined;
+      const now = refused || hasFailed || loader.isInMemory ? written() : undefined;
       if (now) await replace(now);
       let header: string | undefined;
       try {
@@ -92,24 +102,37 @@ export async function kubeconfigAccess(
         throw error;
       }
       // The server may have refused the certificate.
-      if (refused || credentials.certificate !== certificate) tls(true);
+      if (refused || now || credentials.certificate !== certificate) tls(true);
       return header;
     },
     onAccepted: () => credentials.onAccepted?.(),
   };
 }
 
-/** Omits the credentials if the server speaks plain http, like kubectl, as others could read them. */
-function readUsable({ kubeconfig, context, ...overrides }: KubeconfigChoice): KubeconfigContext {
-  const config = readKubeconfig(kubeconfig, context, overrides);
-  if (!text(config.cluster, 'server')?.startsWith('http:')) return config;
-  const impersonated = Object.entries(config.user).filter(([key]) => /^as(-|$)/.test(key));
-  return { ...config, user: Object.fromEntries(impersonated) };
+function loaderOf({ kubeconfig, ...overrides }: KubeconfigChoice): KubeconfigLoader {
+  if (kubeconfig !== undefined && typeof kubeconfig !== 'string') return objectLoader(kubeconfig);
+  return { isInMemory: false, load: (context) => readKubeconfig(kubeconfig, context, overrides) };
 }
 
-function proxyOf({ source, cluster }: KubeconfigContext, server: string): Proxy | undefined {
-  const named = text(cluster, 'proxy-url');
-  if (named === undefined) return environmentProxy(process.env, server);
+function isPlainHttp({ cluster }: KubeconfigContext): boolean {
+  return cluster.server.startsWith('http:');
+}
+
+/** Omits the credentials if the server speaks plain http, like kubectl, as others could read them. */
+function usable(config: KubeconfigContext): KubeconfigContext {
+  return isPlainHttp(config) ? { ...config, user: { name: config.user.name } } : config;
+}
+
+function proxyOf(
+  { source, cluster }: KubeconfigContext,
+  loader: KubeconfigLoader,
+): Proxy | undefined {
+  const { server, proxyUrl: named } = cluster;
+  if (named === undefined) {
+    // An object from `loadFromCluster` names the API server of this Pod, which is reached directly.
+    const isDirect = loader.isInMemory && isOwnCluster(process.env, { server });
+    return isDirect ? undefined : environmentProxy(process.env, server);
+  }
   const proxy = proxyAt(named, 'the kubeconfig');
   if (!proxy) {
     throw problem(source, 'proxy-url is not the address of an http, https or socks5 proxy');
@@ -123,16 +146,16 @@ function proxyOf({ source, cluster }: KubeconfigContext, server: string): Proxy 
  */
 function tlsOf({ source, cluster, user }: KubeconfigContext, given: Certificate): AgentOptions {
   const options: AgentOptions = {};
-  const ca = pem(source, cluster, 'certificate-authority');
-  const cert = given.cert ?? pem(source, user, 'client-certificate');
-  const key = given.key ?? pem(source, user, 'client-key');
-  const servername = text(cluster, 'tls-server-name');
+  const ca = pem(source, 'certificate-authority', cluster.caData, cluster.caFile);
+  const cert = given.cert ?? pem(source, 'client-certificate', user.certData, user.certFile);
+  const key = given.key ?? pem(source, 'client-key', user.keyData, user.keyFile);
+  const servername = cluster.tlsServerName;
   if (ca) options.ca = ca;
   if (cert) options.cert = cert;
   if (key) options.key = key;
   if (servername !== undefined) options.servername = servername;
-  if (flag(cluster, 'insecure-skip-tls-verify')) options.rejectUnauthorized = false;
-  if (ca && !flag(cluster, 'insecure-skip-tls-verify') && !ca.includes('-----BEGIN')) {
+  if (cluster.skipTLSVerify) options.rejectUnauthorized = false;
+  if (ca && !cluster.skipTLSVerify && !ca.includes('-----BEGIN')) {
     throw problem(source, 'certificate-authority has no certificate in PEM format');
   }
   try {

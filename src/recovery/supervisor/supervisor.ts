@@ -167,7 +167,8 @@ export class Supervisor {
 
   async #workshopOf(process: AnnouncedProcess): Promise<Workshop> {
     const { access, transport, clock } = await this.#clusterOf(process);
-    if (access.server !== process.server) {
+    // A `KubeConfig` object has the address without its final slash.
+    if (access.server.replace(/\/$/, '') !== process.server.replace(/\/$/, '')) {
       throw new LeaseholdError(
         'CONFIGURATION',
         `it used the API server ${process.server}, but leasehold run finds ${access.server}; give both the same kubeconfig`,

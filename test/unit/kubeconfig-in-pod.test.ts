@@ -1,0 +1,40 @@
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+import { expect, it } from 'vitest';
+
+const url = (path: string): string => new URL(`../../src/${path}`, import.meta.url).href;
+
+/** Prints the modules of client-node that are loaded after each step. It sends no request. */
+const PROGRAM = `
+import fs from 'node:fs';
+import { registerHooks, syncBuiltinESMExports } from 'node:module';
+
+const loaded = [];
+registerHooks({
+  load(url, context, next) {
+    if (url.includes('/client-node/')) loaded.push(url.split('/').at(-1));
+    return next(url, context);
+  },
+});
+const read = fs.readFileSync;
+fs.readFileSync = (path, ...rest) => String(path).startsWith('/var/run/secrets/') ? 'billing' : read(path, ...rest);
+syncBuiltinESMExports();
+
+await import('${url('index.ts')}');
+const { openCluster } = await import('${url('cluster/cluster.ts')}');
+const { namespace } = await openCluster({});
+const inPod = [...loaded];
+await openCluster({ kubeconfig: '/dev/null' }).catch(() => undefined);
+console.log(JSON.stringify({ namespace, inPod, withKubeconfig: loaded }));
+`;
+
+it('loads nothing of client-node in a Pod, and only its parsers for a kubeconfig', async () => {
+  const env = { KUBERNETES_SERVICE_HOST: '127.0.0.1', KUBERNETES_SERVICE_PORT: '1' };
+  const args = ['--input-type=module', '--eval', PROGRAM];
+  const { stdout } = await promisify(execFile)(process.execPath, args, { env });
+  expect(JSON.parse(stdout)).toEqual({
+    namespace: 'billing',
+    inPod: [],
+    withKubeconfig: ['config_types.js'],
+  });
+});
