@@ -10,6 +10,7 @@ export interface KubeConfigLike {
   ): { readonly cluster: string; readonly user: string; readonly namespace?: string } | null;
   getCluster(name: string): { readonly server: string } | null;
   getUser(name: string): { readonly name: string } | null;
+  /** Obtains the credentials. The object needs this method or the next one. */
   applyToHTTPSOptions?(options: object): Promise<void>;
   /** The name of `applyToHTTPSOptions` in older versions of 0.x. */
   applytoHTTPSOptions?(options: object): Promise<void>;
