@@ -1,6 +1,6 @@
 import { rmSync } from 'node:fs';
 import { createServer } from 'node:https';
-import type { TLSSocket } from 'node:tls';
+import { TLSSocket } from 'node:tls';
 import { KubeConfig as KubeConfig2, type Cluster, type User } from '@kubernetes/client-node';
 import { KubeConfig as KubeConfig0 } from 'client-node-0';
 import { KubeConfig as KubeConfig1 } from 'client-node-1';
@@ -52,7 +52,8 @@ async function startEchoServer(rejected: readonly string[] = []): Promise<Cluste
   const server = createServer(
     { ...tls, requestCert: true, rejectUnauthorized: false },
     (request, response) => {
-      const socket = request.socket as TLSSocket;
+      const { socket } = request;
+      if (!(socket instanceof TLSSocket)) throw new Error('the connection has no TLS');
       const { authorization, 'impersonate-user': impersonated } = request.headers;
       const subject = socket.getPeerX509Certificate()?.subject;
       response.statusCode = rejected.includes(authorization ?? '') ? 401 : 200;
@@ -97,7 +98,7 @@ function userWithPlugin(): { user: User; print: (status: object) => void } {
   };
 }
 
-describe.each(MAJORS)('a KubeConfig of client-node $major.x', ({ major, create }) => {
+describe.each(MAJORS)('a KubeConfig of client-node version $major', ({ major, create }) => {
   function configOf(cluster: Cluster, user: Omit<User, 'name'>): ReturnType<typeof create> {
     const config = create();
     config.loadFromClusterAndUser(cluster, { name: 'u', ...user });
