@@ -43,7 +43,7 @@ export async function deletePod(
   run.paragraph('Its program is told to end. Its locks are free when it has ended.');
   run.paragraph(
     owner
-      ? `${owner.kind ?? 'Its owner'} ${owner.name ?? ''} starts another Pod in its place.`
+      ? `${owner.kind} ${owner.name} starts another Pod in its place.`
       : 'Nothing starts another Pod in its place.',
   );
   const declined = await run.confirm('Delete this Pod?');

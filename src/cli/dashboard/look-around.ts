@@ -1,5 +1,4 @@
 import type {
-  V1ContainerStateTerminated,
   V1ContainerStatus,
   V1DeploymentSpec,
   V1ObjectMeta,
@@ -131,8 +130,6 @@ export function damageIn(lease: Lease): Damage[] {
   });
 }
 
-type Ended = Wire<V1ContainerStateTerminated>;
-
 export interface Pod {
   readonly metadata: Required<Pick<V1ObjectMeta, 'name'>>;
   readonly status?: Wire<Pick<V1PodStatus, 'reason' | 'message' | 'conditions'>> & {
@@ -194,8 +191,7 @@ function endOf({ metadata, status }: Pod): Told[] {
   );
   const pod = metadata.name;
   const told = ends.map(({ reason: why = 'ended', exitCode, finishedAt }): Told => {
-    const code = exitCode === undefined ? '' : `, exit code ${String(exitCode)}`;
-    return { pod, why: why + code, at: momentOf(finishedAt) };
+    return { pod, why: `${why}, exit code ${String(exitCode)}`, at: momentOf(finishedAt) };
   });
   if (reason === undefined) return told;
   const at = told.reduce((latest, one) => Math.max(latest, one.at ?? 0), 0);
