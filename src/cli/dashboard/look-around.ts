@@ -1,3 +1,10 @@
+import type {
+  V1ContainerStatus,
+  V1DeploymentSpec,
+  V1ObjectMeta,
+  V1PodStatus,
+} from '@kubernetes/client-node';
+import type { Wire } from '../../formats/wire.ts';
 import type { Transport } from '../../cluster/transport.ts';
 import type { Lease } from '../../formats/lease.ts';
 import { HOLDER_PREFIX, parseRecord } from '../../formats/record.ts';
@@ -123,36 +130,15 @@ export function damageIn(lease: Lease): Damage[] {
   });
 }
 
-interface Ended {
-  readonly reason?: string;
-  readonly exitCode?: number;
-  readonly finishedAt?: string | null;
-}
-
-interface ContainerState {
-  readonly waiting?: { readonly reason?: string };
-  readonly terminated?: Ended;
-}
-
 export interface Pod {
-  readonly metadata: { readonly name: string };
-  readonly status?: {
-    readonly reason?: string;
-    readonly message?: string;
-    readonly conditions?: readonly {
-      readonly type: string;
-      readonly status: string;
-      readonly message?: string;
-    }[];
-    readonly containerStatuses?: readonly {
-      readonly state?: ContainerState;
-      readonly lastState?: ContainerState;
-    }[];
+  readonly metadata: Required<Pick<V1ObjectMeta, 'name'>>;
+  readonly status?: Wire<Pick<V1PodStatus, 'reason' | 'message' | 'conditions'>> & {
+    readonly containerStatuses?: Wire<Pick<V1ContainerStatus, 'state' | 'lastState'>[]>;
   };
 }
 
 interface Deployment {
-  readonly spec?: { readonly replicas?: number };
+  readonly spec?: Pick<V1DeploymentSpec, 'replicas'>;
 }
 
 /** The Pods of all lock servers, by the keys of these. Sends two GETs for each; needs `list` on deployments and pods. */
@@ -205,8 +191,7 @@ function endOf({ metadata, status }: Pod): Told[] {
   );
   const pod = metadata.name;
   const told = ends.map(({ reason: why = 'ended', exitCode, finishedAt }): Told => {
-    const code = exitCode === undefined ? '' : `, exit code ${String(exitCode)}`;
-    return { pod, why: why + code, at: momentOf(finishedAt) };
+    return { pod, why: `${why}, exit code ${String(exitCode)}`, at: momentOf(finishedAt) };
   });
   if (reason === undefined) return told;
   const at = told.reduce((latest, one) => Math.max(latest, one.at ?? 0), 0);
