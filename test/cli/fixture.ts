@@ -6,11 +6,23 @@ import type { Lease } from '../../src/formats/lease.ts';
 import { applicationKubeconfig, kubeconfigFile, podOf } from '../cluster/application.ts';
 import type { PolicyRule } from '../cluster/objects.ts';
 import { sharedCluster } from '../cluster/shared.ts';
+import { LONG_TERM, LONG_TTL } from '../durations.ts';
 import { leasePath, readLease } from '../real/world.ts';
 import { Program, type Finished } from './program.ts';
 
 /** What runs beside applications needs no more than they do. The others look and mend. */
 const OF_APPLICATIONS = new Set(['elect', 'exec', 'run', 'sidecar']);
+
+/** Replace the default durations of a command, unless the test sets one of these flags. */
+const LONG_DURATIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  exec: { '--ttl': LONG_TTL },
+  sidecar: { '--ttl': LONG_TTL },
+  server: { '--ttl': LONG_TTL },
+  elect: {
+    '--lease-duration': LONG_TERM.leaseDuration,
+    '--renew-deadline': LONG_TERM.renewDeadline,
+  },
+};
 
 type Fixture = Awaited<ReturnType<typeof createFixture>>;
 
@@ -27,8 +39,10 @@ async function createFixture() {
   const start = (...words: readonly string[]): Program => {
     const [command = '', ...rest] = words;
     const user = OF_APPLICATIONS.has(command) ? application : environment;
+    const durations = Object.entries(LONG_DURATIONS[command] ?? {});
+    const defaults = durations.some(([flag]) => rest.includes(flag)) ? [] : durations.flat();
     // The command's own words begin after `--`: options go before that.
-    return Program.start([command, '-n', namespace, ...rest], user);
+    return Program.start([command, '-n', namespace, ...defaults, ...rest], user);
   };
   const run = (...words: readonly string[]): Promise<Finished> => start(...words).finished;
 

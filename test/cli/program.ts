@@ -80,7 +80,7 @@ export class Program {
 
   /** Ends all that still run: what a failed test has left would keep the machine busy for the next ones. */
   static endAll(): void {
-    for (const child of Program.#running) child.kill('SIGKILL');
+    for (const child of Program.#running) killTree(child);
   }
 
   get pid(): number {
@@ -109,6 +109,12 @@ export class Program {
   /** Sends a signal, and resolves when the program has ended. */
   end(signal: NodeJS.Signals = 'SIGTERM'): Promise<Finished> {
     this.child.kill(signal);
+    return this.finished;
+  }
+
+  /** Kills the program and its descendants, and resolves when they have ended. */
+  killAll(): Promise<Finished> {
+    if (Program.#running.has(this.child)) killTree(this.child);
     return this.finished;
   }
 
@@ -177,6 +183,28 @@ export async function eventually<T>(
     if (seen) return seen;
     if (performance.now() > deadline) throw new Error(`waited in vain for ${what}`);
     await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+  }
+}
+
+/** An orphan would keep the pipes open: the child of a lock server does so for most of its TTL. */
+function killTree(child: ChildProcess): void {
+  const descendants = child.pid === undefined ? [] : descendantsOf(child.pid);
+  child.kill('SIGKILL');
+  for (const pid of descendants) {
+    try {
+      process.kill(pid, 'SIGKILL');
+    } catch {
+      // The process has ended meanwhile.
+    }
+  }
+}
+
+function descendantsOf(pid: number): number[] {
+  try {
+    return childrenOf(pid).flatMap((child) => [child, ...descendantsOf(child)]);
+  } catch {
+    // The process has ended, or this system has no /proc.
+    return [];
   }
 }
 

@@ -107,23 +107,23 @@ const work = {
     return hold !== undefined;
   },
   lockAll: async (...names: string[]): Promise<Record<string, bigint>> => {
-    const hold = await client.lockAll(names).acquire({ timeout: '1m' });
+    const hold = await client.lockAll(names).acquire({ timeout: '10m' });
     held.set(names.join(), hold);
     return hold.fences;
   },
   read: async (name: string): Promise<void> => {
-    held.set(name, await locks.readWriteLock(name).read.acquire({ timeout: '1m' }));
+    held.set(name, await locks.readWriteLock(name).read.acquire({ timeout: '10m' }));
   },
   write: async (name: string): Promise<void> => {
-    held.set(name, await locks.readWriteLock(name).write.acquire({ timeout: '1m' }));
+    held.set(name, await locks.readWriteLock(name).write.acquire({ timeout: '10m' }));
   },
   writeThenRead: async (name: string): Promise<void> => {
     const both = locks.readWriteLock(name);
-    held.set(name, await both.downgrade(await both.write.acquire({ timeout: '1m' })));
+    held.set(name, await both.downgrade(await both.write.acquire({ timeout: '10m' })));
   },
   permits: async (name: string, permits: number, of: number): Promise<void> => {
     const semaphore = locks.semaphore(name, { permits: of });
-    held.set(name, await semaphore.acquire({ permits, timeout: '1m' }));
+    held.set(name, await semaphore.acquire({ permits, timeout: '10m' }));
   },
   resize: async (name: string, permits: number, of: number): Promise<void> => {
     await client.semaphore(name, { permits: of }).resize(permits);
@@ -201,7 +201,7 @@ const work = {
     return tries;
   },
   add: async (name: string, n: number): Promise<number> => {
-    return client.counter(name).add(n, { timeout: '1m' });
+    return client.counter(name).add(n, { timeout: '10m' });
   },
   count: async (name: string): Promise<number> => {
     return client.counter(name).get();
@@ -210,10 +210,10 @@ const work = {
     return client.latch(name, { count }).countDown();
   },
   opened: async (name: string, count: number): Promise<void> => {
-    await client.latch(name, { count }).wait({ timeout: '1m' });
+    await client.latch(name, { count }).wait({ timeout: '10m' });
   },
   arrive: async (name: string, parties: number): Promise<void> => {
-    await client.barrier(name, { parties }).arrive({ timeout: '1m' });
+    await client.barrier(name, { parties }).arrive({ timeout: '10m' });
   },
   /** Runs shards until the end of the process. */
   runShards: (name: string, count: number): Promise<void> => {

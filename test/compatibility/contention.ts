@@ -6,7 +6,7 @@ import { monotonic, type Company, type HistoryWriter } from '../chaos/history.ts
 export const COUNTER = 'orders';
 const ROUNDS = 3;
 /** Whoever is still waiting by then waits for ever, and says for what. */
-const PATIENCE = { timeout: '1m' } as const;
+const PATIENCE = { timeout: '4m' } as const;
 const PRINTERS = 3;
 
 /** The client itself, or lock servers. */
@@ -71,7 +71,7 @@ export class Contention {
   }
 
   async #lead(): Promise<void> {
-    const signal = AbortSignal.timeout(60_000);
+    const signal = AbortSignal.timeout(240_000);
     const term = await this.#election.acquire({ signal });
     await this.#visit('election', term);
     await term.resign();

@@ -22,8 +22,8 @@ describe.for(BOTH_WAYS)('what the %s version stores for a successor of the %s', 
 
   it('the last term of an election is kept by the next leader, and read by both', async () => {
     const [first, second] = await Promise.all([
-      party.join(from, 'first', TTL_SECONDS, { hasLongTerms: true }),
-      party.join(to, 'second', TTL_SECONDS, { hasLongTerms: true }),
+      party.join(from, 'first', TTL_SECONDS),
+      party.join(to, 'second', TTL_SECONDS),
     ]);
     await first.asks('lead', 'director', '');
     await first.asks('resign');

@@ -45,6 +45,11 @@ export async function contend(...crew: readonly Application[]): Promise<void> {
   await Promise.all(crew.map((one) => one.asks('contend')));
 }
 
+/** The default, which outlasts any test. A process with this TTL also has long terms in elections. */
+const LONG_TTL_SECONDS = 300;
+/** For a process that a test kills. It survives a stall of ten seconds. */
+export const SHORT_TTL_SECONDS = 30;
+
 /** The name of all lock servers here. */
 const LOCK_SERVERS = 'orders';
 
@@ -79,14 +84,15 @@ export class Party implements AsyncDisposable {
   async join(
     version: Version,
     identity: string,
-    ttlSeconds = 15,
-    how: Pick<ApplicationSettings, 'lockServers' | 'restAfter' | 'hasLongTerms'> = {},
+    ttlSeconds = LONG_TTL_SECONDS,
+    how: Pick<ApplicationSettings, 'lockServers' | 'restAfter'> = {},
   ): Promise<Application> {
     // Those that came before may have had the same name.
     const process = `${identity}.${String(this.#histories.length)}`;
     const history = join(this.directory, `${process}.jsonl`);
     this.#histories.push({ process, history });
-    const settings = { kubeconfig: this.kubeconfig, history, ...how };
+    const hasLongTerms = ttlSeconds >= LONG_TTL_SECONDS;
+    const settings = { kubeconfig: this.kubeconfig, history, hasLongTerms, ...how };
     const application = new Application(version, { ...settings, identity, ttlSeconds });
     this.#applications.push(application);
     await application.asks('begin');
@@ -94,7 +100,11 @@ export class Party implements AsyncDisposable {
   }
 
   /** An application whose locks are on the lock servers. */
-  joinServed(version: Version, identity: string, ttlSeconds = 15): Promise<Application> {
+  joinServed(
+    version: Version,
+    identity: string,
+    ttlSeconds = LONG_TTL_SECONDS,
+  ): Promise<Application> {
     return this.join(version, identity, ttlSeconds, { lockServers: LOCK_SERVERS });
   }
 
@@ -149,7 +159,7 @@ export class Party implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(this.#applications.map((application) => application.kill()));
-    await Promise.all(this.#lockServers.map((server) => server.end('SIGKILL')));
+    await Promise.all(this.#lockServers.map((server) => server.killAll()));
     await this.#server?.end();
     await rm(this.directory, { recursive: true });
   }

@@ -11,10 +11,7 @@ let older: Application;
 /** Something of each kind, of which each version has written some. */
 beforeAll(async () => {
   party = await Party.begin('released');
-  // Nothing here is about expiry. `resign` also waits for the leader for as long as a term lasts.
-  const all = await Promise.all(
-    VERSIONS.map((version) => party.join(version, version, 300, { hasLongTerms: true })),
-  );
+  const all = await Promise.all(VERSIONS.map((version) => party.join(version, version)));
   for (const one of all) {
     await one.asks('lock', `lock-${one.name}`);
     await one.asks('read', 'book');
@@ -90,7 +87,7 @@ it('repairs by the same commands, and tells the same fields of it', async () => 
   for (const command of [
     (version: Version) => `release --ask lock-${version}`,
     (version: Version) => `resize desks --permits ${version === 'released' ? '4' : '5'}`,
-    (version: Version) => `resign election-${version}`,
+    (version: Version) => `resign election-${version} --timeout 10m`,
   ]) {
     // One after the other: both change what the other one has read.
     const released = await json('released', ...command('released').split(' '), '--yes');

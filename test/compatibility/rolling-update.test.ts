@@ -1,17 +1,14 @@
 import { expect, it } from 'vitest';
 import { VERSIONS, type Version } from './builds.ts';
 import { COUNTER } from './contention.ts';
-import { Party, contend, type Application } from './party.ts';
-
-/** Of the processes that are killed: a busy machine lets them renew in time. */
-const TTL_SECONDS = 10;
+import { Party, SHORT_TTL_SECONDS, contend, type Application } from './party.ts';
 
 it.concurrent.for(VERSIONS)(
   'a rolling update with crashes, and the way back, on the %s API server',
   async (server) => {
     await using party = await Party.begin(server);
     const start = async (version: Version, name: string): Promise<Application> => {
-      const application = await party.join(version, `${name}-${version}`, TTL_SECONDS);
+      const application = await party.join(version, `${name}-${version}`, SHORT_TTL_SECONDS);
       await application.asks('runJob', 'second-hand');
       return application;
     };

@@ -1,11 +1,8 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../cli/program.ts';
 import { BOTH_WAYS, RELEASE } from './builds.ts';
-import { Party, type Application } from './party.ts';
+import { Party, SHORT_TTL_SECONDS, type Application } from './party.ts';
 import { itSharesLocks } from './shared-locks.ts';
-
-/** Of the process that is killed: a busy machine lets it renew in time. */
-const TTL_SECONDS = 10;
 
 let party: Party;
 
@@ -16,7 +13,7 @@ beforeAll(async () => {
 
 it('a process whose sessions rest takes turns with one of the released version', async () => {
   const [resting, old] = await Promise.all([
-    party.join('current', 'resting', 15, { restAfter: '1s' }),
+    party.join('current', 'resting', SHORT_TTL_SECONDS, { restAfter: '1s' }),
     party.join('released', 'awake'),
   ]);
   let fence = 0n;
@@ -45,10 +42,7 @@ describe.for(BOTH_WAYS)(
     const bothRetry = RELEASE !== 'ecec1ab33d83';
 
     beforeAll(async () => {
-      [a, b] = await Promise.all([
-        party.join(first, older, TTL_SECONDS),
-        party.join(second, younger),
-      ]);
+      [a, b] = await Promise.all([party.join(first, older), party.join(second, younger)]);
     });
 
     itSharesLocks(() => [a, b], named);
@@ -128,15 +122,17 @@ describe.for(BOTH_WAYS)(
         named('used'),
         named('crew'),
       ];
+      const name = named('victim');
+      const victim = await party.join(first, name, SHORT_TTL_SECONDS);
       const [shards, counter] = [named('shards'), named('counter')];
-      await a.asks('lock', lock);
-      await a.asks('write', book);
-      await a.asks('permits', desks, 2, 3);
-      await Promise.all([a.asks('join', crew), b.asks('join', crew)]);
-      await Promise.all([a, b].map((one) => one.asks('meets', crew, older, younger)));
-      await Promise.all([a.asks('runShards', shards, 4), b.asks('runShards', shards, 4)]);
+      await victim.asks('lock', lock);
+      await victim.asks('write', book);
+      await victim.asks('permits', desks, 2, 3);
+      await Promise.all([victim.asks('join', crew), b.asks('join', crew)]);
+      await Promise.all([victim, b].map((one) => one.asks('meets', crew, name, younger)));
+      await Promise.all([victim.asks('runShards', shards, 4), b.asks('runShards', shards, 4)]);
       await eventually('two shards for each', async () => {
-        const owned = await Promise.all([a, b].map((one) => one.asks('ownShards', 2)));
+        const owned = await Promise.all([victim, b].map((one) => one.asks('ownShards', 2)));
         return owned.flat().toSorted().join() === '0,1,2,3';
       });
       const next = [
@@ -147,7 +143,7 @@ describe.for(BOTH_WAYS)(
         b.asks('ownShards', 4),
       ];
       await Promise.all([lock, book, desks].map((name) => b.asks('waits', name)));
-      await a.kill();
+      await victim.kill();
       await Promise.all(next);
       expect(await b.asks('add', counter, 1)).toBe(43);
       await b.asks('close');

@@ -6,6 +6,7 @@
 import { createServer } from 'node:http';
 import { createRequire } from 'node:module';
 import type * as leasehold from '../../src/index.ts';
+import { LONG_TTL } from '../durations.ts';
 
 const [option = '', ...copies] = process.argv.slice(2);
 const require = createRequire(import.meta.url);
@@ -18,7 +19,7 @@ for (const [index, path] of copies.entries()) {
   const { connect } = (index % 2 === 0 ? await import(path) : require(path)) as typeof leasehold;
   // One that has nothing to release, and is closed early.
   const early = await connect(release);
-  const client = await connect(release);
+  const client = await connect({ ...release, ttl: LONG_TTL });
   await client.lock(`lock-${String(index)}`).acquire();
   await early.close();
 }

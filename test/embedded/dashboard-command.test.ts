@@ -6,6 +6,7 @@ import { ApiServer } from '../../src/testing/index.ts';
 import { useDirectory } from '../cli/directory.ts';
 import { eventually, Program } from '../cli/program.ts';
 import { onlyIf } from '../conditions.ts';
+import { LONG_TERM } from '../durations.ts';
 
 const folder = useDirectory();
 
@@ -33,7 +34,7 @@ it("the dashboard of leasehold dev uses its own cluster, and not that of the use
   const get = async <Body>(path: string): Promise<Body> =>
     (await fetch(new URL(path, address), { headers: { cookie } })).json() as Promise<Body>;
   const leasehold = await connect({ kubeconfig, ttl: '3600s' });
-  await leasehold.election('mailer').acquire();
+  await leasehold.election('mailer', LONG_TERM).acquire();
   await leasehold.server('orders').lock('order-17').acquire();
   const { advice } = await get<Page>('/pages/election/default/mailer');
   expect(advice).toContainEqual({

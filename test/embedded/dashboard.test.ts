@@ -17,6 +17,7 @@ import { ApiServer } from '../../src/testing/index.ts';
 import { useDirectory } from '../cli/directory.ts';
 import { freePort } from '../cluster/ports.ts';
 import { installed, needs } from '../conditions.ts';
+import { LONG_TTL } from '../durations.ts';
 
 const CHROMIUM = '/usr/bin/chromium';
 const BROWSER = installed(CHROMIUM, 'chromium');
@@ -29,7 +30,7 @@ let page: Page;
 let clients: Leasehold[];
 
 async function client(identity: string): Promise<Leasehold> {
-  const leasehold = await connect({ kubeconfig: folder('kubeconfig'), identity });
+  const leasehold = await connect({ kubeconfig: folder('kubeconfig'), identity, ttl: LONG_TTL });
   clients.push(leasehold);
   return leasehold;
 }

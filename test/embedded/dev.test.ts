@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { connect } from '../../src/index.ts';
 import { useDirectory } from '../cli/directory.ts';
 import { eventually, Program } from '../cli/program.ts';
+import { LONG_TTL } from '../durations.ts';
 import { LARGE_VERSION } from '../large-version.ts';
 
 const directory = useDirectory();
@@ -23,7 +24,7 @@ describe('leasehold dev', () => {
     const program = dev();
     const kubeconfig = await kubeconfigOf(program);
     expect((await stat(kubeconfig)).mode & 0o777).toBe(0o600);
-    const leasehold = await connect({ kubeconfig });
+    const leasehold = await connect({ kubeconfig, ttl: LONG_TTL });
     const fence = await leasehold.lock('a').run(({ fence }) => fence);
     expect(fence).toBeGreaterThan(0n);
     await leasehold.close();
@@ -36,7 +37,7 @@ describe('leasehold dev', () => {
     const kubeconfig = await kubeconfigOf(program);
     const [, address = ''] = await program.printed(/^# In the browser: (\S+)$/m);
     const cookie = (await fetch(address)).headers.get('set-cookie')?.split(';')[0] ?? '';
-    const leasehold = await connect({ kubeconfig });
+    const leasehold = await connect({ kubeconfig, ttl: LONG_TTL });
     await leasehold.lock('shown').acquire();
     const { origin } = new URL(address);
     const view = await eventually('the lock on its page', async () => {
@@ -60,7 +61,7 @@ describe('leasehold dev', () => {
     for (let run = 0; run < 2; run += 1) {
       const program = dev('--state', state, '--kubeconfig', kubeconfig);
       await kubeconfigOf(program);
-      const leasehold = await connect({ kubeconfig });
+      const leasehold = await connect({ kubeconfig, ttl: LONG_TTL });
       fences.push(await leasehold.lock('kept').run(({ fence }) => fence));
       const served = await leasehold.server('orders').lock('kept').acquire();
       servedFences.push(served.fence);
@@ -76,7 +77,7 @@ describe('leasehold dev', () => {
     const fences: bigint[] = [];
     for (const flags of [[], ['--initial-resource-version', String(LARGE_VERSION)], []]) {
       const program = dev('--no-dashboard', '--state', directory('large.json'), ...flags);
-      const leasehold = await connect({ kubeconfig: await kubeconfigOf(program) });
+      const leasehold = await connect({ kubeconfig: await kubeconfigOf(program), ttl: LONG_TTL });
       fences.push(await leasehold.lock('kept').run(({ fence }) => fence));
       await leasehold.close();
       expect(await program.end()).toMatchObject({ code: 0, errors: '' });
@@ -115,7 +116,7 @@ describe('leasehold dev', () => {
   it('logs requests when asked to', async () => {
     const program = dev('--verbose');
     const kubeconfig = await kubeconfigOf(program);
-    const leasehold = await connect({ kubeconfig });
+    const leasehold = await connect({ kubeconfig, ttl: LONG_TTL });
     await leasehold.close();
     expect((await program.end()).errors).toMatch(/^leasehold: POST \/apis\/\S+ 201$/m);
   });

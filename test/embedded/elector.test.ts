@@ -16,6 +16,8 @@ it('lets candidates of client-go elect, and take over after a release', async ()
       namespace: 'default',
       name: 'elected',
       identity,
+      leaseDurationMilliseconds: 120_000,
+      renewDeadlineMilliseconds: 115_000,
       retryPeriodMilliseconds: 200,
       releaseOnCancel: true,
     });

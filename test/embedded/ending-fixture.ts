@@ -5,6 +5,7 @@ import type { Leasehold } from '../../src/index.ts';
 import { ApiServer, connectToServer } from '../../src/testing/index.ts';
 import { useDirectory } from '../cli/directory.ts';
 import { Program, eventually } from '../cli/program.ts';
+import { LONG_TERM, LONG_TTL } from '../durations.ts';
 
 const APPLICATION = fileURLToPath(new URL('ending.ts', import.meta.url));
 
@@ -29,9 +30,9 @@ export function useEndingFixture(): Fixture {
   beforeAll(async () => {
     server = await ApiServer.start();
     await writeFile(directory('kubeconfig'), server.kubeconfig());
-    other = await connectToServer(server, { identity: 'other' });
+    other = await connectToServer(server, { identity: 'other', ttl: LONG_TTL });
     await other.lock('busy').acquire();
-    await other.election('busy-election').acquire();
+    await other.election('busy-election', LONG_TERM).acquire();
     return async () => {
       await other.close();
       await server.stop();

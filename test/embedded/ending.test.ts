@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { connectToServer } from '../../src/testing/index.ts';
 import { eventually } from '../cli/program.ts';
+import { LONG_TTL } from '../durations.ts';
 import { useEndingFixture } from './ending-fixture.ts';
 
 const { server, working } = useEndingFixture();
@@ -10,7 +11,11 @@ it('a heartbeat that nobody needs ends after `restAfter`', async () => {
     server()
       .handler.store.list('leases')
       .filter(({ metadata }) => metadata.name?.startsWith(identity));
-  await using never = await connectToServer(server(), { identity: 'never', restAfter: Infinity });
+  await using never = await connectToServer(server(), {
+    identity: 'never',
+    ttl: LONG_TTL,
+    restAfter: Infinity,
+  });
   await using soon = await connectToServer(server(), { identity: 'soon', restAfter: '1s' });
   for (const client of [never, soon]) await client.lock('once').run(() => undefined);
   await eventually('the end of the session', () => sessions('soon').length === 0);

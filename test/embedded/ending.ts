@@ -5,9 +5,10 @@
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from '../../src/index.ts';
+import { LONG_TTL } from '../durations.ts';
 
 const [kubeconfig = '', identity = '', option = '', endsAfter = '500'] = process.argv.slice(2);
-const options = { kubeconfig, identity, [option]: true };
+const options = { kubeconfig, identity, ttl: LONG_TTL, [option]: true };
 const [working, waiting] = [await connect(options), await connect(options)];
 void waiting.lock('busy').run(() => undefined);
 void waiting.lockAll([`${identity}-free`, 'busy']).acquire();

@@ -2,6 +2,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { beforeAll, expect, it } from 'vitest';
 import type { Held, Leasehold } from '../../src/index.ts';
 import { ApiServer, connectToServer } from '../../src/testing/index.ts';
+import { LONG_TTL } from '../durations.ts';
 
 const caller = new AsyncLocalStorage<string>();
 const told: string[] = [];
@@ -12,6 +13,7 @@ let leasehold: Leasehold;
 beforeAll(async () => {
   server = await ApiServer.start();
   leasehold = await connectToServer(server, {
+    ttl: LONG_TTL,
     onEvent: ({ type }) => {
       if (type === 'acquired' || type === 'released')
         told.push(`${type} ${String(caller.getStore())}`);

@@ -5,6 +5,7 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { kubeconfigAccess } from '../../src/cluster/access/kubeconfig.ts';
 import { systemClock } from '../../src/cluster/system-clock.ts';
 import { ApiServer, connectToServer } from '../../src/testing/index.ts';
+import { LONG_TTL } from '../durations.ts';
 import { VARIANTS } from '../unit/kubeconfig-variants.ts';
 import { useDirectory } from '../cli/directory.ts';
 import { findKubectl } from '../cluster/binaries.ts';
@@ -110,7 +111,7 @@ describe('kubectl', () => {
     const PATH = await pathWithPlugin();
     const plugin = (...words: string[]) =>
       kubectl.run(['leasehold', ...words], undefined, { PATH });
-    await using leasehold = await connectToServer(server);
+    await using leasehold = await connectToServer(server, { ttl: LONG_TTL });
     await using held = await leasehold.lock('invoices').acquire();
     expect(held.valid).toBe(true);
     const listed = await plugin('ls');

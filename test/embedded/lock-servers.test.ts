@@ -3,6 +3,7 @@ import type { Leasehold } from '../../src/index.ts';
 import { ApiServer, connectToServer } from '../../src/testing/index.ts';
 import { membersOf } from '../../src/lock-server/server/service-names.ts';
 import { tlsNetwork } from '../../src/lock-server/server/tls-network.ts';
+import { LONG_TTL } from '../durations.ts';
 
 let server: ApiServer;
 let leasehold: Leasehold;
@@ -10,7 +11,7 @@ let leasehold: Leasehold;
 // A lock server renews its Leases until its API server stops: those of all tests would starve each other on a busy machine.
 beforeEach(async () => {
   server = await ApiServer.start({ lockServers: true });
-  leasehold = await connectToServer(server, { identity: 'application' });
+  leasehold = await connectToServer(server, { identity: 'application', ttl: LONG_TTL });
   return async () => {
     await leasehold.close();
     await server.stop();

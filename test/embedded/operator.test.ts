@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { platform } from 'node:os';
-import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { beforeEach, describe, expect, onTestFinished } from 'vitest';
 import { sum } from '../../bench/statistics.ts';
 import { ApiServer } from '../../src/testing/index.ts';
 import { useDirectory } from '../cli/directory.ts';

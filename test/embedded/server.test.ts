@@ -6,6 +6,7 @@ import { ApiServer } from '../../src/testing/index.ts';
 import { useDirectory } from '../cli/directory.ts';
 import { ApiClient } from '../cluster/client.ts';
 import { freePort } from '../cluster/ports.ts';
+import { LONG_TTL } from '../durations.ts';
 
 const LEASES = '/apis/coordination.k8s.io/v1/namespaces/default/leases';
 
@@ -34,7 +35,7 @@ describe('the library on the embedded API server', () => {
       ttl: '2s',
       onEvent: (event) => events.push(event),
     });
-    const second = await connect({ kubeconfig: lucky.kubeconfig, ttl: '2s' });
+    const second = await connect({ kubeconfig: lucky.kubeconfig, ttl: LONG_TTL });
     const held = await first.lock('fragile').acquire();
     const end = server.interrupt({ token: unlucky.token, kind: 'stall' });
     const next = await second.lock('fragile').acquire();
@@ -48,7 +49,7 @@ describe('the library on the embedded API server', () => {
 
   it('goes on after a restart on the same port', async () => {
     const { kubeconfig } = await kubeconfigFor('patient');
-    const client = await connect({ kubeconfig });
+    const client = await connect({ kubeconfig, ttl: LONG_TTL });
     const held = await client.lock('kept').acquire();
     const { port } = server;
     await server.stop();

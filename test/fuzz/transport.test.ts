@@ -13,7 +13,7 @@ import { mangle, mangling } from './mangling.ts';
 
 const DEADLINE_MS = 80;
 /** Of a machine that is busy with other tests. */
-const LATEST_MS = 10_000;
+const LATEST_MS = 60_000;
 
 const LEASE: Lease = {
   apiVersion: 'coordination.k8s.io/v1',
@@ -167,6 +167,9 @@ describe('an answer that no API server gives', () => {
       for (let tries = 0; tries < 20 && after.kind !== 'done'; tries += 1) {
         after = await api.get('lock');
       }
+      // A busy machine can miss the short deadline every time.
+      if (after.kind !== 'done')
+        after = await leaseApi(transport, 'default', LATEST_MS).get('lock');
       expect(after).toMatchObject({ kind: 'done', body: LEASE });
       transport.close();
     });

@@ -19,7 +19,7 @@ export async function attempt(
   pod: Pod,
   mode: string,
   seen: number | bigint = 1,
-  ttl = 15,
+  ttl = 120,
 ): Promise<Attempt> {
   const own = await session(pod, { spec: { leaseDurationSeconds: ttl } });
   const { name, uid = '' } = own.metadata;

@@ -26,7 +26,7 @@ test('a holder says nothing that clients cannot read, and nothing else changes',
     `${text} data={} data={}`,
     `${text} data="${'x'.repeat(700)}"`,
     `${text} date={}`,
-    text.replace('ttl=15', 'ttl=3600 data={}'),
+    text.replace('ttl=120', 'ttl=3600 data={}'),
   ]) {
     const answer = await put(victim, locked, { [holderKey(held)]: changed });
     expect(refusal(answer)).toBe('holder');

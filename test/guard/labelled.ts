@@ -12,7 +12,7 @@ export const ROLE = 'leasehold.dev/role';
 export const OTHER = { app: 'orders' };
 
 /** Led by the victim. */
-export function led(labels: object = ENFORCED, leaseDurationSeconds = 15): Promise<Lease> {
+export function led(labels: object = ENFORCED, leaseDurationSeconds = 120): Promise<Lease> {
   const annotations = { [PRINCIPAL]: victim.principal };
   const metadata = { name: fresh('election'), labels, annotations };
   return create(victim, held(victim, { metadata, spec: { leaseDurationSeconds } }));

@@ -41,7 +41,7 @@ export function session(pod: Pod, { metadata, spec = {} }: Changes = {}): Promis
   return create(pod, held(pod, { metadata: { name, ...SESSION, annotations, ...metadata }, spec }));
 }
 
-export function heldSpec(holderIdentity: string, leaseDurationSeconds = 15): object {
+export function heldSpec(holderIdentity: string, leaseDurationSeconds = 120): object {
   return {
     holderIdentity,
     leaseDurationSeconds,
@@ -74,7 +74,7 @@ export function entry(
   session: string,
   { uid = session, principal = pod.principal }: { uid?: string; principal?: string } = {},
 ): string {
-  return `v=1 session=${session} uid=${uid} ttl=15 mode=exclusive principal=${principal} seen=1 since=x`;
+  return `v=1 session=${session} uid=${uid} ttl=120 mode=exclusive principal=${principal} seen=1 since=x`;
 }
 
 /** The entry with the fencing token of a grant decided on this version of the lock. */

@@ -3,6 +3,7 @@ import { HOLDER_PREFIX } from '../../src/formats/record.ts';
 import { Program, type Finished } from '../cli/program.ts';
 import { tlsNetwork } from '../../src/lock-server/server/tls-network.ts';
 import { DAILY_CRON } from '../daily.ts';
+import { LONG_TERM } from '../durations.ts';
 import { seen, stands } from '../real/elections.ts';
 import { reportEnd } from '../real/kubelet.ts';
 import { OPERATOR_RULES, startSyncedOperator } from '../real/synced-operator.ts';
@@ -26,7 +27,7 @@ import { create, held } from './leases.ts';
 useCast();
 
 function join({ kubeconfig }: Pod): Promise<Client> {
-  return client(guarded.cluster, guarded.namespace, { kubeconfig, ttl: '15s' });
+  return client(guarded.cluster, guarded.namespace, { kubeconfig });
 }
 
 /** What a process that ended a moment ago has left of itself: a short session, and no more heartbeat. */
@@ -193,7 +194,7 @@ test('a leader that died is followed once its Lease expired on the server', asyn
 
 test('candidates several Pods are in one list, and the best leads and publishes', async () => {
   const clients = await Promise.all([victim, thief, other].map(join));
-  const times = { leaseDuration: '4s', renewDeadline: '3s', retryPeriod: '300ms' } as const;
+  const times = { ...LONG_TERM, retryPeriod: '300ms' } as const;
   const elections = [];
   for (const [priority, one] of clients.entries()) {
     const options = { ...times, priority, preemptAfter: '1s' } as const;

@@ -100,7 +100,7 @@ describe('who has not waited enters', () => {
     ['under a name that no client reads', (late) => ({ ...late, id: 'Thief' })],
     ...['3601', '2147483647', '0', '-1', '15s'].map((ttl): [string, (late: Attempt) => Attempt] => [
       `with a ttl of ${ttl}, which no session has`,
-      (late) => rewritten(late, 'ttl=15', `ttl=${ttl}`),
+      (late) => rewritten(late, 'ttl=120', `ttl=${ttl}`),
     ]),
   ])('and is refused %s', async (_, change) => {
     const [one, two] = await attempts(reads(victim), reads(thief));

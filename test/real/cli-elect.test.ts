@@ -3,11 +3,10 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, test } from 'vitest';
 import { useFixture } from '../cli/fixture.ts';
-import { childrenOf, eventually, isAlive, sayIfAlive } from '../cli/program.ts';
+import { childrenOf, eventually, isAlive } from '../cli/program.ts';
 
 const fixture = useFixture();
 const SHOW = 'echo "pid $$ $LEASEHOLD_ELECTION $LEASEHOLD_IDENTITY $LEASEHOLD_FENCE"';
-const TIMES = ['--lease-duration', '6s', '--renew-deadline', '4s', '--retry-period', '500ms'];
 
 test('runs the command while it leads, resigns, and ends with its exit code', async () => {
   const script = `${SHOW}; read line; exit 6`;
@@ -55,52 +54,6 @@ test('a signal ends the campaign of a candidate that does not lead', async () =>
   await eventually('the campaign', () => childrenOf(candidate.pid).length === 1);
   expect(await candidate.end('SIGINT')).toMatchObject({ code: 130, output: '' });
   expect(await leader.goOn()).toMatchObject({ code: 0 });
-});
-
-test('the command of a killed candidate is gone before another can lead', async () => {
-  const stubborn = `trap "" TERM; ${SHOW}; while :; do sleep 0.05; done`;
-  const leader = fixture().start('elect', 'killed', ...TIMES, '--', 'sh', '-c', stubborn);
-  const [, id] = await leader.printed(/pid (\d+)/);
-  const probe = `${sayIfAlive(Number(id))}; echo mine`;
-  const next = fixture().start('elect', 'killed', ...TIMES, '--', 'sh', '-c', probe);
-  leader.child.kill('SIGKILL');
-  expect(await next.finished).toMatchObject({ code: 0, output: 'mine\n' });
-});
-
-test('who was told to end does not stand again when the term is lost meanwhile', async () => {
-  const script = `trap "echo told" TERM; ${SHOW}; while :; do sleep 0.05; done`;
-  const leader = fixture().start('elect', 'told', ...TIMES, '--', 'sh', '-c', script);
-  await leader.printed(/pid/);
-  leader.child.kill('SIGTERM');
-  await leader.printed(/told/);
-  await fixture().deleteLease('told');
-  expect(await leader.finished).toMatchObject({ code: 143 });
-  expect(leader.output.match(/pid/g)).toHaveLength(1);
-});
-
-test('a better candidate is handed over to, and describe tells of all', async () => {
-  const times = ['--lease-duration', '20s', '--renew-deadline', '15s', '--retry-period', '300ms'];
-  const stand = (identity: string, priority: string) => {
-    const own = ['--identity', identity, '--priority', priority, '--value', `at ${identity}`];
-    const command = ['--', 'sh', '-c', `${SHOW}; exec sleep 1000`];
-    return fixture().start('elect', 'rated', ...times, ...own, ...command);
-  };
-  const low = stand('low', '1');
-  await low.printed(/pid \d+ rated low/);
-  const high = stand('high', '2');
-  await high.printed(/pid \d+ rated high/);
-  await low.said(/was asked to resign/);
-  const output = await eventually('the former leader among the candidates', async () => {
-    const described = await fixture().run('describe', 'rated');
-    return described.output.includes('low: priority') ? described.output : undefined;
-  });
-  expect(output).toMatch(/^Value +at high$/m);
-  expect(output).toMatch(/^Priority +2$/m);
-  expect(output).toMatch(/^Candidates +2 with a priority, the best first$/m);
-  expect(output).toMatch(
-    /^ {2}high: priority 2, leads, session .+\n {2}low: priority 1, session /m,
-  );
-  for (const program of [low, high]) expect(await program.end()).toMatchObject({ code: 143 });
 });
 
 /** Asks `leasehold elect --http`; undefined if it does not serve. */

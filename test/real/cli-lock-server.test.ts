@@ -18,7 +18,7 @@ let waiter: Client;
 let held: Held;
 
 function startServer(): Program {
-  return fixture().serve('orders', '--ttl', '30s');
+  return fixture().serve('orders');
 }
 
 beforeAll(async () => {

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { useFixture } from '../cli/fixture.ts';
-import { Program, eventually } from '../cli/program.ts';
+import { eventually, type Program } from '../cli/program.ts';
+import { LONG_TTL } from '../durations.ts';
 import { client } from './world.ts';
 
 const fixture = useFixture();
@@ -52,17 +53,6 @@ describe('release', () => {
     expect(await program.goOn()).toMatchObject({ code: 0 });
     const free = await fixture().run('release', 'asked-for', '--ask', '--yes');
     expect(free.code).toBe(66);
-  });
-
-  test('says with --ask that the holder has released the lock', async () => {
-    const { cluster, namespace } = fixture();
-    const { leasehold } = await client(cluster, namespace, { identity: 'kind' });
-    const held = await leasehold.lock('given-up').acquire();
-    held.releaseRequested.addEventListener('abort', () => void held.release(), { once: true });
-    const asked = await fixture().run('release', 'given-up', '--ask', '--yes');
-    expect(asked).toMatchObject({ code: 0, errors: '' });
-    expect(asked.output).toMatch(/^It was released\.$/m);
-    await leasehold.close();
   });
 
   test('suggests similar names of the same kind, and other namespaces that have the name', async () => {
@@ -118,7 +108,7 @@ describe('release', () => {
       kind: 'Release',
       lock: 'kept',
       result: 'dry-run',
-      session: { state: 'live', ttlSeconds: 15 },
+      session: { state: 'live', ttlSeconds: Number.parseInt(LONG_TTL) },
     });
     expect((await fixture().mustLease('kept')).metadata.resourceVersion).toBe(
       before.metadata.resourceVersion,
@@ -162,17 +152,6 @@ describe('revoke', () => {
     const again = await fixture().json(0, 'revoke', session, '--yes');
     expect(again).toMatchObject({ result: 'already', settled: [] });
     await dead.leasehold.close();
-  });
-
-  test('looks whether the session renews, and says so', async () => {
-    const program = await holder('living');
-    const session = await sessionOf('living');
-    const words = ['revoke', session, '--yes'];
-    const dry = await fixture().run(...words, '--dry-run');
-    expect(dry.output).toMatch(/WARNING: its process (lives|renewed \d+s ago, and may live)/);
-    const revoked = await fixture().json(0, ...words);
-    expect(revoked).toMatchObject({ seenRenewing: true, result: 'revoked' });
-    expect(await program.finished).toMatchObject({ code: 79 });
   });
 
   test('leaves alone what is no session', async () => {

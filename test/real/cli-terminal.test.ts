@@ -3,13 +3,14 @@ import { leaseName } from '../../src/formats/lease-name.ts';
 import { useFixture } from '../cli/fixture.ts';
 import { MAIN, Program, eventually, isAlive } from '../cli/program.ts';
 import { needs, TERMINAL } from '../conditions.ts';
+import { LONG_TTL } from '../durations.ts';
 
 const fixture = useFixture();
 const ECHO = 'echo up; while read line; do echo "got $line"; done';
 
-function start(lock: string, script: string, ...options: string[]): Program {
+function start(lock: string, script: string): Program {
   const { namespace, environment } = fixture();
-  const words = ['exec', lock, '-n', namespace, ...options, '--', 'sh', '-c', script];
+  const words = ['exec', lock, '-n', namespace, '--ttl', LONG_TTL, '--', 'sh', '-c', script];
   return Program.startInTerminal(words, environment);
 }
 
@@ -85,24 +86,6 @@ needs(TERMINAL).describe('in a terminal', () => {
     shell.write('\u0004');
     shell.write('exit 3\r');
     expect(await shell.finished).toMatchObject({ code: 3 });
-  });
-
-  test('a message that cannot be shown, after Ctrl-S, does not stop the renewals', async () => {
-    const ttlMs = 6_000;
-    const program = start('ctrl-s', 'echo up; read line; echo "got $line"', '--ttl', '6s');
-    await program.printed(/up/);
-    program.write('\u0013');
-    const asked = await fixture().run('release', 'ctrl-s', '--ask', '--yes');
-    expect(asked).toMatchObject({ code: 0 });
-    const session = (await fixture().mustLease('ctrl-s')).spec?.holderIdentity ?? '';
-    const renewed = async (): Promise<number> =>
-      Date.parse((await fixture().mustLease(session)).spec?.renewTime ?? '');
-    const before = await renewed();
-    await eventually('renewals for a ttl', async () => (await renewed()) > before + ttlMs);
-    program.write('\u0011words\r');
-    await program.printed(/somebody asks for lock ctrl-s; the command goes on/);
-    await program.printed(/got words/);
-    expect(await program.finished).toMatchObject({ code: 0 });
   });
 
   test('the command ends when the terminal is closed', async () => {

@@ -58,7 +58,7 @@ test('goes on after a restart of the API server, and tells nothing twice', async
   const elect = (leader: string): void => {
     const now = microTime(Date.now());
     const metadata = { name: `of-${leader}`, namespace: 'default', uid: leader };
-    const spec = { holderIdentity: leader, leaseDurationSeconds: 15, leaseTransitions: 0 };
+    const spec = { holderIdentity: leader, leaseDurationSeconds: 3_600, leaseTransitions: 0 };
     server.handler.store.put('leases', {
       apiVersion: 'coordination.k8s.io/v1',
       kind: 'Lease',

@@ -22,7 +22,7 @@ describe('leasehold exec', () => {
   test('passes on arguments as they are', async () => {
     const words = ['--timeout', '--', 'a b', '', '$x', "'"];
     const { output, code } = await fixture().run(
-      ...['exec', 'words', '--timeout', '30s', '--', 'printf', '[%s]', ...words],
+      ...['exec', 'words', '--timeout', '10m', '--', 'printf', '[%s]', ...words],
     );
     expect({ output, code }).toEqual({ code: 0, output: "[--timeout][--][a b][][$x][']" });
   });

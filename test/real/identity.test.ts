@@ -4,6 +4,7 @@ import { useFixture } from '../cli/fixture.ts';
 import { applicationRules } from '../cluster/application.ts';
 import { isEmbedded } from '../cluster/shared.ts';
 import { onlyIf } from '../conditions.ts';
+import { LONG_TTL } from '../durations.ts';
 import { leaseNames, readLease } from './world.ts';
 
 const fixture = useFixture();
@@ -16,7 +17,7 @@ describe('identity', () => {
     const subject = { kind: 'ServiceAccount', name: 'billing', namespace } as const;
     await cluster.grant(other, subject, applicationRules());
     for (const where of [namespace, other]) {
-      const leasehold = await connect({ kubeconfig, namespace: where });
+      const leasehold = await connect({ kubeconfig, namespace: where, ttl: LONG_TTL });
       expect(leasehold.identity).toBe('billing-x2kq4');
       const held = await leasehold.lock('invoices').acquire();
       const session = (await leaseNames(cluster, where)).find((name) => name !== 'invoices') ?? '';

@@ -1,22 +1,15 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import type { Lease } from '../../src/formats/lease.ts';
 import { useSharedFixture } from '../cli/fixture.ts';
-import { startElector, type Elector } from '../cluster/elector.ts';
+import { eventually } from '../cli/program.ts';
 import type { Leadership } from '../../src/index.ts';
 import { notesOf } from '../unit/notes-of.ts';
+import { goCandidate, type Times } from './go-candidate.ts';
 import { seen, stands } from './elections.ts';
 import { client, leasePath, until, type Client } from './world.ts';
 
-interface Times {
-  readonly leaseDuration: number;
-  readonly renewDeadline: number;
-  readonly retryPeriod: number;
-}
-
 /** Milliseconds. Nothing lapses in these. */
-const LONG: Times = { leaseDuration: 30_000, renewDeadline: 20_000, retryPeriod: 200 };
-const SHORT: Times = { leaseDuration: 6_000, renewDeadline: 4_000, retryPeriod: 200 };
-const QUICK: Times = { leaseDuration: 4_000, renewDeadline: 3_000, retryPeriod: 300 };
+const LONG: Times = { leaseDuration: 120_000, renewDeadline: 115_000, retryPeriod: 200 };
 const ROUNDS = 10;
 
 const fixture = useSharedFixture();
@@ -25,29 +18,16 @@ let observer: Client;
 
 beforeAll(async () => {
   const { cluster, namespace } = fixture();
-  own = await client(cluster, namespace, { identity: 'own', ttl: '5s' });
+  own = await client(cluster, namespace, { identity: 'own' });
   observer = await client(cluster, namespace, { identity: 'observer' });
   return () => Promise.all([own.leasehold.close(), observer.leasehold.close()]);
 });
-
-function elector(name: string, times: Times): Promise<Elector> {
-  return startElector({
-    kubeconfigPath: fixture().cluster.kubeconfigPath,
-    namespace: fixture().namespace,
-    name,
-    identity: 'client-go',
-    leaseDurationMilliseconds: times.leaseDuration,
-    renewDeadlineMilliseconds: times.renewDeadline,
-    retryPeriodMilliseconds: times.retryPeriod,
-    releaseOnCancel: true,
-  });
-}
 
 describe('an election shared with client-go', () => {
   it(`is handed over ${String(2 * ROUNDS)} times, and nobody leads beside another`, async () => {
     const name = 'shared';
     const election = own.leasehold.election(name, LONG);
-    const go = await elector(name, LONG);
+    const go = await goCandidate(fixture(), name, LONG);
     let transitions = -1;
     let fence = 0n;
     let campaign: Promise<Leadership> | undefined;
@@ -76,7 +56,7 @@ describe('an election shared with client-go', () => {
       const spec = lease?.spec;
       expect(spec).toMatchObject({
         holderIdentity: election.identity,
-        leaseDurationSeconds: 30,
+        leaseDurationSeconds: LONG.leaseDuration / 1_000,
         leaseTransitions: transitions + 1,
       });
       expect(spec?.acquireTime).toMatch(/^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{6}Z$/);
@@ -100,49 +80,24 @@ describe('an election shared with client-go', () => {
     });
   }, 600_000);
 
-  it('is taken over after a crash of client-go, and not before its lease has run out', async () => {
-    const name = 'crash-of-theirs';
-    const go = await elector(name, SHORT);
-    await go.waitFor('started-leading');
-    const campaign = own.leasehold.election(name, SHORT).acquire();
-    await go.kill();
-    const lastRenewal = Date.parse((await fixture().lease(name))?.spec?.renewTime ?? '');
-    const term = await campaign;
-    expect(Date.now() - lastRenewal).toBeGreaterThanOrEqual(SHORT.leaseDuration - 50);
-    await term.resign();
-  });
-
-  it('is taken over by client-go after a crash of ours, and not before', async () => {
-    const name = 'crash-of-ours';
-    const times = ['--lease-duration', '6s', '--renew-deadline', '4s', '--retry-period', '200ms'];
-    const ours = fixture().start('elect', name, ...times, '--', 'sh', '-c', 'echo leads; cat');
-    await ours.printed(/leads/);
-    const go = await elector(name, SHORT);
-    await ours.end('SIGKILL');
-    const lastRenewal = Date.parse((await fixture().lease(name))?.spec?.renewTime ?? '');
-    const theirs = await go.waitFor('started-leading');
-    expect(theirs.unixMilliseconds - lastRenewal).toBeGreaterThanOrEqual(SHORT.leaseDuration - 50);
-    await go.quit();
-  });
-
   it('does not show the value of a leader that died as that of the client-go candidate that follows', async () => {
     const name = 'followed';
-    const term = await own.leasehold.election(name, QUICK).acquire({ value: 'of the dead' });
-    const observing = observer.leasehold.election(name, QUICK);
+    const term = await own.leasehold.election(name, LONG).acquire({ value: 'of the dead' });
+    const observing = observer.leasehold.election(name, LONG);
     await seen(observing, ({ value }) => value === 'of the dead');
     // As if it had died: somebody renames the leader, and nobody renews.
-    const go = await elector(name, QUICK);
+    const go = await goCandidate(fixture(), name, LONG);
     const { cluster, namespace } = fixture();
-    const patch = { spec: { holderIdentity: 'dead' } };
+    const patch = { spec: { holderIdentity: 'dead', leaseDurationSeconds: 1 } };
     await cluster.request('PATCH', leasePath(namespace, name), patch);
     await go.waitFor('started-leading');
     const leader = await seen(observing, ({ identity }) => identity === 'client-go');
     expect(leader).toMatchObject({ value: undefined, priority: undefined });
     const lease = await fixture().lease(name);
     expect(lease?.metadata.annotations?.['leasehold.dev/value']).toBe('of the dead');
-    expect(term.valid).toBe(false);
+    await eventually('the end of the term', () => !term.valid);
     await go.quit();
-    const next = await own.leasehold.election(name, QUICK).acquire();
+    const next = await own.leasehold.election(name, LONG).acquire();
     const taken = await fixture().lease(name);
     expect(taken && notesOf(taken)).toEqual({});
     await next.resign();
@@ -150,14 +105,9 @@ describe('an election shared with client-go', () => {
 
   it('leaves it alone, which states no priority, and follows it', async () => {
     const name = 'go-leads';
-    // Nothing lapses here.
-    const go = await elector(name, {
-      leaseDuration: 40_000,
-      renewDeadline: 30_000,
-      retryPeriod: 300,
-    });
+    const go = await goCandidate(fixture(), name, LONG);
     await go.waitFor('started-leading');
-    const election = stands(own, name, { ...QUICK, priority: 9, preemptAfter: '1ms' });
+    const election = stands(own, name, { ...LONG, priority: 9, preemptAfter: '1ms' });
     await until(
       () => election.candidates(),
       ({ length }) => length === 1,

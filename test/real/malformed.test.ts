@@ -47,7 +47,7 @@ it.each([
   const name = what.replaceAll(' ', '-');
   await make(name, { labels, ...metadata }, spec);
   const { leasehold } = await user();
-  const held = await leasehold.lock(name).acquire({ timeout: '30s' });
+  const held = await leasehold.lock(name).acquire();
   expect(held.valid).toBe(true);
   await held.release();
   await leasehold.close();

@@ -4,6 +4,7 @@
  */
 import { once } from 'node:events';
 import { connect } from '../../src/index.ts';
+import { LONG_TTL } from '../durations.ts';
 
 const [namespace = '', ...more] = process.argv.slice(2);
 if (more.includes('listens')) process.once('SIGTERM', () => process.stdout.write('heard\n'));
@@ -11,8 +12,13 @@ if (more.includes('stays')) setInterval(() => undefined, 60_000);
 if (more.includes('signal-exit 3')) (await import('signal-exit-3')).default(told);
 if (more.includes('signal-exit 4')) (await import('signal-exit')).onExit(told);
 // Has nothing to release, and is done first.
-await connect({ namespace, identity: 'idle', releaseOnSigterm: true });
-const leasehold = await connect({ namespace, identity: 'application', releaseOnSigterm: true });
+await connect({ namespace, identity: 'idle', ttl: LONG_TTL, releaseOnSigterm: true });
+const leasehold = await connect({
+  namespace,
+  identity: 'application',
+  ttl: LONG_TTL,
+  releaseOnSigterm: true,
+});
 await leasehold.lock('work').run(async ({ signal }) => {
   process.stdout.write('works\n');
   await once(signal, 'abort');

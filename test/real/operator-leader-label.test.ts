@@ -3,6 +3,7 @@ import { useFixture } from '../cli/fixture.ts';
 import { Program, eventually } from '../cli/program.ts';
 import { isEmbedded } from '../cluster/shared.ts';
 import { onlyIf } from '../conditions.ts';
+import { LONG_TERM } from '../durations.ts';
 import { OPERATOR_RULES } from './synced-operator.ts';
 import { client, type Client } from './world.ts';
 
@@ -69,7 +70,7 @@ describe('leasehold operator --leader-label', () => {
       await writeEndpoints('POST', [first.uid]);
     }
     const operator = await startOperator('labeller', NEEDED);
-    const options = { leaderLabel: true };
+    const options = { ...LONG_TERM, leaderLabel: true };
     await first.leasehold.election('web', options).acquire();
     await eventually('the label of the first', async () => (await labelled())[0] === 'web-0');
     const next = second.leasehold.election('web', options).acquire();

@@ -3,6 +3,7 @@ import { connect } from '../../src/index.ts';
 import { useFixture } from '../cli/fixture.ts';
 import { Program, eventually, type Finished } from '../cli/program.ts';
 import { applicationRules, rulesOfRole } from '../cluster/application.ts';
+import { LONG_TERM, LONG_TTL } from '../durations.ts';
 import { client } from './world.ts';
 
 const fixture = useFixture();
@@ -32,8 +33,8 @@ describe('what is said to be permission enough suffices', () => {
     const { namespace } = fixture();
     const kubeconfig = await fixture().user('application', applicationRules());
     const [a, b] = await Promise.all([
-      connect({ kubeconfig, namespace, identity: 'a' }),
-      connect({ kubeconfig, namespace, identity: 'b' }),
+      connect({ kubeconfig, namespace, identity: 'a', ttl: LONG_TTL }),
+      connect({ kubeconfig, namespace, identity: 'b', ttl: LONG_TTL }),
     ]);
     const held = await a.lock('x').acquire();
     expect(await b.lock('x').tryAcquire()).toBeUndefined();
@@ -41,7 +42,7 @@ describe('what is said to be permission enough suffices', () => {
     const waiting = b.lock('x').acquire();
     await held.release();
     await (await waiting).release();
-    const term = await a.election('e').acquire();
+    const term = await a.election('e', LONG_TERM).acquire();
     const campaign = b.election('e').acquire();
     for await (const leader of b.election('e').observe()) {
       expect(leader?.identity).toBe(term.identity);
@@ -58,7 +59,7 @@ describe('what is said to be permission enough suffices', () => {
     const { namespace } = fixture();
     const kubeconfig = await fixture().user('viewer', rulesOfRole('leasehold-viewer'));
     const holder = await fixture().pod('holder', 'application', applicationRules());
-    const leasehold = await connect({ kubeconfig: holder.kubeconfig, namespace });
+    const leasehold = await connect({ kubeconfig: holder.kubeconfig, namespace, ttl: LONG_TTL });
     const held = await leasehold.lock('seen').acquire();
     expect(result(await run(kubeconfig, 'ls', '-o', 'json'))).toMatchObject({ kind: 'List' });
     const described = await run(kubeconfig, 'describe', 'seen', '-o', 'json');
@@ -119,7 +120,7 @@ describe('what is said to be permission enough suffices', () => {
       const changed = result(await run(kubeconfig, command, 'yearly', ...answered));
       expect(changed).toMatchObject({ job: 'yearly', result: done, eventWritten: true });
     }
-    const term = await leasehold.election('led').acquire();
+    const term = await leasehold.election('led', LONG_TERM).acquire();
     const resigned = run(kubeconfig, 'resign', 'led', ...answered);
     term.signal.addEventListener('abort', () => void term.resign(), { once: true });
     expect(result(await resigned)).toMatchObject({

@@ -4,6 +4,7 @@ import { pause } from '../../src/base/clock.ts';
 import { formatEntry } from '../../src/formats/entry.ts';
 import { HOLDER_PREFIX } from '../../src/formats/record.ts';
 import type { Duration, Leasehold, LeaseholdError, OwnedShard } from '../../src/index.ts';
+import { LONG_TERM } from '../durations.ts';
 import { leaseNames, leasePath, readLease, type Requester } from './world.ts';
 
 /** A namespace, and processes that may use locks there. */
@@ -292,7 +293,7 @@ export function primitives(open: () => Place, settled = (work: Promise<unknown>)
   });
 
   it('an election tells the value of its leader to observers, and each change of it', async () => {
-    const election = a.election('published');
+    const election = a.election('published', LONG_TERM);
     const term = await election.acquire({ value: 'http://10.0.0.1:80' });
     const values: (string | undefined)[] = [];
     void (async () => {

@@ -9,6 +9,7 @@ import type { ClusterAccess } from '../cluster/access.ts';
 import { applicationKubeconfig } from '../cluster/application.ts';
 import type { Method } from '../cluster/client.ts';
 import type { RequestCounts } from '../cluster/metrics.ts';
+import { LONG_TTL } from '../durations.ts';
 
 /** One client, and what it has told so far. */
 export interface Client {
@@ -29,7 +30,7 @@ export async function client(
   const leasehold = await connect({
     kubeconfig: await applicationKubeconfig(cluster, namespace),
     namespace,
-    ttl: '60s',
+    ttl: LONG_TTL,
     ...options,
     onEvent: (event) => {
       events.push(event);

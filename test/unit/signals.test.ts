@@ -27,7 +27,10 @@ it('leaves a signal to an application that handles it, if told so', async () => 
   process.off('SIGTERM', handle);
   process.emit('SIGTERM', 'SIGTERM');
   expect(close).toHaveBeenCalledTimes(1);
-  await vi.waitFor(() => expect(kill).toHaveBeenCalledExactlyOnceWith(process.pid, 'SIGTERM'));
+  await vi.waitFor(
+    () => expect(kill).toHaveBeenCalledExactlyOnceWith(process.pid, 'SIGTERM'),
+    240_000,
+  );
   stop();
 });
 

@@ -9,7 +9,8 @@ const fixture = useFixture();
 test('a lock server on a laptop takes no locks from Pods that it cannot reach', async () => {
   const { kubeconfig } = await fixture().pod('orders-1', 'orders', applicationRules());
   const address = ['--advertise', `127.0.0.1:${String(await freePort())}`];
-  const inPod = fixture().serve('orders', ...address, '--kubeconfig', kubeconfig);
+  // The server outside gives up after this TTL.
+  const inPod = fixture().serve('orders', '--ttl', '5s', ...address, '--kubeconfig', kubeconfig);
   await eventually('the server', async () => {
     const { output } = await fixture().run('ls');
     return /^orders +serving +1 +16 of 16$/m.test(output);
