@@ -29,7 +29,13 @@ const NEED_PROGRAMS = [
 const TIMING = 'test/**/*.timing.test.ts';
 
 /** These files take too long for `npm test`. */
-const SLOW = ['test/demo/run*.test.ts', 'test/sim/replay.test.ts'];
+const SLOW = [
+  'test/demo/run*.test.ts',
+  'test/embedded/copies.test.ts',
+  'test/examples/{plays,run}.test.ts',
+  'test/real/{cli-lock-server-outside,cli-server-crash}.test.ts',
+  'test/sim/replay.test.ts',
+];
 
 /** These timeouts only end tests that hang: a busy machine may need ten times as long as an idle one. */
 const timeouts = {
@@ -100,7 +106,7 @@ export default defineConfig({
       {
         name: 'embedded',
         include: ['test/{embedded,real,examples}/**/*.test.ts'],
-        exclude: [...REAL_ONLY, ...NEED_PROGRAMS, TIMING],
+        exclude: [...REAL_ONLY, ...NEED_PROGRAMS, ...SLOW, TIMING],
         ...onEmbeddedServer,
         ...ioBound,
       },

@@ -58,7 +58,7 @@ export async function openCluster(choice: OpenOptions): Promise<Cluster> {
   checkNamespace(namespace);
   const { kubeconfig, context, cluster, user, as, asGroup, asUid } = choice;
   // Another process cannot use an object. The supervisor then uses its default credentials, if they are for the same server.
-  const file = typeof kubeconfig === 'string' ? resolve(kubeconfig) : undefined;
+  const file = typeof kubeconfig === 'string' ? kubeconfig && resolve(kubeconfig) : undefined;
   return {
     access,
     transport: new Transport(access, clock, limit),
