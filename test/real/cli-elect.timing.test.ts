@@ -27,6 +27,7 @@ test('who was told to end does not stand again when the term is lost meanwhile',
   expect(await leader.finished).toMatchObject({ code: 143 });
   expect(leader.output.match(/pid/g)).toHaveLength(1);
 });
+
 // A candidate asks the leader to resign after one lease duration.
 test('a better candidate is handed over to, and describe tells of all', async () => {
   const stand = (identity: string, priority: string) => {

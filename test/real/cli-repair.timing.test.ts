@@ -86,20 +86,12 @@ test('resign leaves the command all the time that it takes to end', async () => 
   leader.write('nothing\n');
   expect(await leader.finished).toMatchObject({ signal: null });
 });
+
 // The remaining processes are killed after about one lease duration.
 test('resign does not wait for what the command leaves running', async () => {
   const stubborn = `trap '' TERM; while :; do sleep 0.05; done`;
   const script = `(${stubborn}) & ${SHOW}; wait`;
-  const leader = fixture().start(
-    'elect',
-    'leaving',
-    '--retry-period',
-    '300ms',
-    '--',
-    'sh',
-    '-c',
-    script,
-  );
+  const leader = fixture().start('elect', 'leaving', ...TIMES, '--', 'sh', '-c', script);
   await leader.printed(/pid/);
   const resigned = await fixture().run('resign', 'leaving', '--yes', '--timeout', '60s');
   expect(resigned).toMatchObject({ code: 0 });
