@@ -14,7 +14,6 @@ COPY package.json package-lock.json .npmrc ./
 RUN npm ci --ignore-scripts
 COPY tsconfig.json ./
 COPY scripts/build.ts scripts/page.ts scripts/
-COPY docs/openapi.json docs/
 COPY src src
 # Without what only people and compilers read.
 RUN npm run build && find dist -name '*.map' -delete -o -name '*.d.ts' -delete

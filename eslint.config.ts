@@ -1,32 +1,63 @@
 import { defineConfig, type Config } from 'eslint/config';
 import tseslint from 'typescript-eslint';
 
-/** The folders of `src`. Each may import only from those before it, so that no import goes in circles. */
+/** The folders of `src`, as in `src/README.md`. Each may import only from those before it. */
 const LAYERS = [
-  ...['base', 'formats', 'cluster', 'lease', 'session', 'lock', 'election', 'teams', 'schedule'],
-  ...['state', 'lock-server', 'inspect', 'api', 'index', 'recovery', 'testing', 'adapters', 'cli'],
-  'browser',
+  'util',
+  'protocol',
+  'kube',
+  'session',
+  'primitives',
+  'lock-server',
+  'inspect',
+  'client',
+  'index',
+  'testing',
+  'adapters',
+  'cli-runtime',
+  'admin',
+  'operator',
+  'supervisor',
+  'sidecar',
+  'dashboard',
+  'cli',
 ];
 
-const layers = LAYERS.slice(0, -1).map((layer, position): Config => {
-  const later = LAYERS.slice(position + 1);
-  return {
-    files: [`src/${layer}/**/*.ts`],
-    rules: {
-      'no-restricted-imports': [
-        'error',
-        {
-          patterns: [
-            {
-              regex: `^(\\.\\./)+(${later.join('|')})(/|\\.ts$)`,
-              message: `src/${layer} may import only from: ${LAYERS.slice(0, position + 1).join(', ')}.`,
-            },
-          ],
-        },
-      ],
-    },
+const PRIMITIVES = ['lock', 'election', 'group', 'shards', 'schedule', 'state'];
+const DASHBOARD = ['shared', 'server', 'web'];
+const TOOLS = ['harness', 'test', 'bench', 'demo', 'examples', 'scripts', 'docs'];
+
+/** Forbids the files in `folder` to import from `forbidden`. */
+function restrictImports(folder: string, forbidden: readonly string[]): Config {
+  const pattern = {
+    regex: `^(\\.\\./)+(${forbidden.join('|')})(/|\\.ts$)`,
+    message: `${folder} must not import from this folder: see src/README.md.`,
   };
-});
+  return {
+    files: [`${folder}/**/*.{ts,tsx}`],
+    rules: { 'no-restricted-imports': ['error', { patterns: [pattern] }] },
+  };
+}
+
+function after(order: readonly string[], name: string): string[] {
+  return order.slice(order.indexOf(name) + 1);
+}
+
+function sublayers(layer: string, order: readonly string[]): Config[] {
+  return order.map((name) =>
+    restrictImports(`src/${layer}/${name}`, [...after(order, name), ...after(LAYERS, layer), ...TOOLS]),
+  );
+}
+
+const layers = [
+  ...LAYERS.map((layer) => restrictImports(`src/${layer}`, [...after(LAYERS, layer), ...TOOLS])),
+  ...sublayers('primitives', PRIMITIVES),
+  ...sublayers('dashboard', DASHBOARD),
+  restrictImports('harness', ['test', 'bench', 'demo', 'examples', 'scripts']),
+  restrictImports('test', ['bench']),
+  restrictImports('bench', ['test', 'demo']),
+  ...['demo', 'examples', 'scripts'].map((tool) => restrictImports(tool, ['test', 'bench'])),
+];
 
 export default defineConfig(
   { ignores: ['dist*/', 'node_modules/'] },
@@ -57,7 +88,7 @@ export default defineConfig(
         {
           selector:
             ':matches(MemberExpression > Identifier.property, Property > Identifier.key)[name=/^(skip|skipIf|runIf|todo)$/]',
-          message: 'Use onlyIf() or needs() of test/conditions.ts.',
+          message: 'Use onlyIf() or needs() of test/support/conditions.ts.',
         },
       ],
     },
@@ -65,7 +96,7 @@ export default defineConfig(
   {
     files: ['src/**/*.ts'],
     // These are programs of their own; the other code also runs in tests with jsdom.
-    ignores: ['src/{browser,cli,recovery}/**', 'src/base/errors.ts'],
+    ignores: ['src/{admin,cli,cli-runtime,dashboard,operator,sidecar,supervisor}/**', 'src/util/errors.ts'],
     rules: {
       'no-restricted-globals': [
         'error',

@@ -1,41 +1,32 @@
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
-import { COMMITS, RELEASES } from './test/compatibility/releases.ts';
-import { embeddedConnectionPath } from './test/embedded/connection.ts';
+import { COMMITS, RELEASES } from './test/release/compatibility/releases.ts';
+import { embeddedConnectionPath } from './test/integration/embedded/connection.ts';
 
 /** These files change or depend on process-wide state, so each gets its own process. */
 const ISOLATED = [
-  'test/unit/{api-warnings,exec-plugin,failed-work,nestjs*,proxy,run-application}.test.ts',
-  'test/unit/{signals,spies,telemetry,test-cluster,unknown-options,unread-work}.test.ts',
-  'test/virtual/closed-client.test.ts',
-];
-
-/** These files need permissions, server metrics or client-go, so they run only with the real API server. */
-const REAL_ONLY = [
-  'test/real/{denied-for-a-while,interop,operator-terms,permissions,requests}.test.ts',
-  'test/examples/manifests.test.ts',
+  'test/standalone/unit/{api-warnings,exec-plugin,failed-work,nestjs*,proxy,run-application}.test.ts',
+  'test/standalone/unit/{signals,spies,telemetry,test-cluster,unknown-options,unread-work}.test.ts',
+  'test/standalone/virtual/closed-client.test.ts',
 ];
 
 /** These files need a program besides Node. */
-const NEED_PROGRAMS = [
-  'test/**/*.external.test.ts',
-  'test/embedded/{bash-processes,dashboard,elector,kubectl}.test.ts',
-  'test/real/cli-terminal.test.ts',
-  'test/examples/fence-{mysql,postgres}.test.ts',
-];
+const EXTERNAL = 'test/**/*.external.test.ts';
 
 /** These files depend on real time, so no other test runs beside them. */
 const TIMING = 'test/**/*.timing.test.ts';
 
 /** These files take too long for `npm test`. */
 const SLOW = [
-  'test/demo/run*.test.ts',
-  'test/embedded/copies.test.ts',
-  'test/examples/{plays,run}.test.ts',
-  'test/real/{cli-lock-server-outside,cli-server-crash}.test.ts',
-  'test/sim/replay.test.ts',
+  'test/integration/any-server/{cli-lock-server-outside,cli-server-crash}.test.ts',
+  'test/integration/demo/run.test.ts',
+  'test/integration/embedded/copies.test.ts',
+  'test/integration/examples/{plays,run}.test.ts',
+  'test/standalone/sim/replay.test.ts',
 ];
+
+const CHAOS = 'test/cluster/chaos/*.test.ts';
 
 /** These timeouts only end tests that hang: a busy machine may need ten times as long as an idle one. */
 const timeouts = {
@@ -58,19 +49,19 @@ const ioBound = {
   isolate: false,
   maxWorkers: 3 * availableParallelism(),
   sequence: { groupOrder: 1 },
-  setupFiles: ['test/cli/ending.ts'],
+  setupFiles: ['test/support/ending.ts'],
 };
 
 const serial = { ...ioBound, maxWorkers: 1, sequence: { groupOrder: 2 } };
 
 const onEmbeddedServer = {
-  globalSetup: ['test/embedded/shared.ts'],
+  globalSetup: ['test/integration/embedded/shared.ts'],
   env: { LEASEHOLD_TEST_CLUSTER: embeddedConnectionPath, LEASEHOLD_TEST_SERVER: 'embedded' },
   ...native,
   ...timeouts,
 };
 
-const onRealServer = { globalSetup: ['test/cluster/shared.ts'], ...native, ...timeouts };
+const onRealServer = { globalSetup: ['harness/cluster/shared.ts'], ...native, ...timeouts };
 
 // Tests start hundreds of Node programs, which would otherwise spend most of their CPU time on compiling.
 process.env.NODE_COMPILE_CACHE ??= join(import.meta.dirname, 'node_modules/.cache/compiled');
@@ -81,11 +72,8 @@ export default defineConfig({
       // npm test
       {
         name: 'unit',
-        include: [
-          'test/{unit,virtual,demo,soak,versions}/**/*.test.ts',
-          'test/chaos/!(chaos).test.ts',
-        ],
-        exclude: [...ISOLATED, ...SLOW, TIMING],
+        include: ['test/standalone/{unit,virtual,tools}/**/*.test.ts'],
+        exclude: ISOLATED,
         isolate: false,
         ...native,
         ...cpuBound,
@@ -94,37 +82,37 @@ export default defineConfig({
       { name: 'unit-isolated', include: ISOLATED, ...cpuBound, ...timeouts },
       {
         name: 'search',
-        include: ['test/{sim,fuzz}/**/*.test.ts'],
+        include: ['test/standalone/{sim,fuzz}/**/*.test.ts'],
         exclude: SLOW,
         isolate: false,
         ...native,
         ...cpuBound,
         ...timeouts,
-        // FUZZ multiplies the number of cases: see test/fuzz/budget.ts.
+        // FUZZ multiplies the number of cases: see test/standalone/fuzz/budget.ts.
         testTimeout: timeouts.testTimeout * Number(process.env.FUZZ ?? '1'),
       },
       {
         name: 'embedded',
-        include: ['test/{embedded,real,examples}/**/*.test.ts'],
-        exclude: [...REAL_ONLY, ...NEED_PROGRAMS, ...SLOW, TIMING],
+        include: ['test/integration/**/*.test.ts'],
+        exclude: [EXTERNAL, TIMING, ...SLOW],
         ...onEmbeddedServer,
         ...ioBound,
       },
       // npm run test:cluster
       {
         name: 'external',
-        include: [...NEED_PROGRAMS, ...SLOW],
+        include: [EXTERNAL, ...SLOW],
         // The project `cluster` has these.
-        exclude: ['test/real/**', 'test/examples/plays*'],
+        exclude: ['test/integration/any-server/**', 'test/integration/examples/plays*'],
         ...onEmbeddedServer,
         ...ioBound,
       },
       {
         name: 'cluster',
-        include: ['test/{cluster,real,examples,conformance,guard,chart}/**/*.test.ts'],
+        include: ['test/{cluster,integration/any-server}/**/*.test.ts', 'test/integration/examples/{plays*,run}.test.ts'],
         exclude: [
           TIMING,
-          'test/examples/{fence*,run.external}.test.ts',
+          CHAOS,
           // kine keeps its last 1,000 revisions even after a compaction.
           ...(process.env.LEASEHOLD_TEST_STORAGE === 'kine' ? ['**/compaction.test.ts'] : []),
         ],
@@ -133,15 +121,15 @@ export default defineConfig({
       },
       ...COMMITS.map((commit) => ({
         name: `compatibility-${commit}`,
-        include: ['test/compatibility/**/*.test.ts'],
-        exclude: RELEASES[commit].without.map((name) => `test/compatibility/${name}.test.ts`),
-        globalSetup: ['test/compatibility/builds.ts'],
+        include: ['test/release/compatibility/**/*.test.ts'],
+        exclude: RELEASES[commit].without.map((name) => `test/release/compatibility/${name}.test.ts`),
+        globalSetup: ['test/release/compatibility/builds.ts'],
         env: { LEASEHOLD_RELEASE: commit },
         ...ioBound,
         ...timeouts,
       })),
       { name: 'cluster-timing', include: [TIMING], ...onRealServer, ...serial },
-      { name: 'chaos', include: ['test/chaos/chaos.test.ts'], ...serial },
+      { name: 'chaos', include: [CHAOS], ...serial },
       // npm run e2e
       { name: 'e2e', include: ['test/e2e/**/*.test.ts'], fileParallelism: false, ...timeouts },
     ].map((test) => ({ test })),

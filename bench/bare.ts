@@ -2,11 +2,11 @@ import { readFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { Agent, type AgentOptions, request } from 'node:https';
 import { connect, type TLSSocket } from 'node:tls';
-import { AnswerReader } from '../src/cluster/answer-reader.ts';
-import { formatEntry } from '../src/formats/entry.ts';
-import { microTime, ROLE_LABEL, type Lease } from '../src/formats/lease.ts';
-import { HOLDER_PREFIX, parseRecord, QUEUE_PREFIX } from '../src/formats/record.ts';
-import { lockSpec, settle, settledLease } from '../src/formats/settle.ts';
+import { AnswerReader } from '../src/kube/transport/answer-reader.ts';
+import { formatEntry } from '../src/protocol/entry.ts';
+import { microTime, ROLE_LABEL, type Lease } from '../src/protocol/lease.ts';
+import { HOLDER_PREFIX, parseRecord, QUEUE_PREFIX } from '../src/protocol/record.ts';
+import { lockSpec, settle, settledLease } from '../src/protocol/settle.ts';
 
 const { KUBERNETES_SERVICE_HOST: host = '', KUBERNETES_SERVICE_PORT: port = '' } = process.env;
 

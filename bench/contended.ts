@@ -1,7 +1,7 @@
 import type { Figure } from './report.ts';
 import { Site } from './site.ts';
-import { jainIndex, median, monotonic, sum } from './statistics.ts';
-import type { Worker } from './worker.ts';
+import { jainIndex, median, monotonic, sum } from '../harness/util/statistics.ts';
+import type { Worker } from '../harness/process/worker.ts';
 
 const most = 32;
 const warmUpMilliseconds = 3_000;

@@ -1,9 +1,9 @@
 import { realpathSync } from 'node:fs';
 import { join } from 'node:path';
-import { parseEvent } from '../test/cluster/elector.ts';
-import { findElector } from '../test/cluster/binaries.ts';
-import type { Line } from '../test/e2e/story.ts';
-import type { World } from '../test/e2e/world.ts';
+import { parseEvent } from '../harness/cluster/elector.ts';
+import { findElector } from '../harness/cluster/binaries.ts';
+import type { Line } from '../harness/pods/story.ts';
+import type { World } from '../harness/pods/world.ts';
 
 const root = join(import.meta.dirname, '..');
 /** Of everybody who has to wait for a time to pass; client-go's default. */

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Player, Span } from './player.ts';
 import type { Figure } from './report.ts';
-import { median, quantile } from './statistics.ts';
+import { median, quantile } from '../harness/util/statistics.ts';
 import { inTurn, type Contestant, type Rival, type Teams } from './teams.ts';
 
 type Players = readonly [Player, Player, Player];

@@ -1,7 +1,7 @@
 import type { Way } from './cycle-worker.ts';
 import type { Figure } from './report.ts';
 import { Site } from './site.ts';
-import { median } from './statistics.ts';
+import { median } from '../harness/util/statistics.ts';
 
 /** Rounds of some cycles each; between rounds the order changes. */
 const rounds = 5;

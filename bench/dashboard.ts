@@ -8,7 +8,7 @@ import { connect, type Leasehold } from '../src/index.ts';
 import { ApiServer } from '../src/testing/index.ts';
 import { build } from './build.ts';
 import type { Figure } from './report.ts';
-import { median, quantile } from './statistics.ts';
+import { median, quantile } from '../harness/util/statistics.ts';
 
 type Store = ApiServer['handler']['store'];
 type Lease = ReturnType<Store['put']>;

@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import { build } from './build.ts';
 import { stripped } from './plain.ts';
 import type { Figure } from './report.ts';
-import { median } from './statistics.ts';
+import { median } from '../harness/util/statistics.ts';
 
 const run = promisify(execFile);
 const root = join(import.meta.dirname, '..');

@@ -1,5 +1,5 @@
 import { connect, type Held, type Leasehold } from '../src/index.ts';
-import { serve } from './worker.ts';
+import { serve } from '../harness/process/worker.ts';
 
 /** More would wait for the processor here, which Pods do not share with each other. */
 const atOnce = 8;

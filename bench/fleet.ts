@@ -1,13 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ClusterAccess } from '../test/cluster/access.ts';
-import { startCluster, type Cluster } from '../test/cluster/server.ts';
+import { ClusterAccess } from '../harness/cluster/access.ts';
+import { startCluster, type Cluster } from '../harness/cluster/server.ts';
 import { Servers } from './lock-server/servers.ts';
 import { memoryOf } from './proc.ts';
 import type { Figure } from './report.ts';
 import { serverUse, type ServerUse } from './server-use.ts';
 import { Site } from './site.ts';
-import { sum } from './statistics.ts';
-import type { Worker } from './worker.ts';
+import { sum } from '../harness/util/statistics.ts';
+import type { Worker } from '../harness/process/worker.ts';
 
 const [count = '1000', ...wanted] = process.argv.slice(3);
 const clients = Number(count);

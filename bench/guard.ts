@@ -1,11 +1,11 @@
-import { formatEntry } from '../src/formats/entry.ts';
-import { microTime, type Lease } from '../src/formats/lease.ts';
-import { HOLDER_PREFIX, NEVER_LAPSES, QUEUE_PREFIX, parseRecord } from '../src/formats/record.ts';
-import { settle, settledLease } from '../src/formats/settle.ts';
-import { Guarded, type Answer, type Pod } from '../test/guard/guarded.ts';
-import setup, { sharedCluster } from '../test/cluster/shared.ts';
+import { formatEntry } from '../src/protocol/entry.ts';
+import { microTime, type Lease } from '../src/protocol/lease.ts';
+import { HOLDER_PREFIX, NEVER_LAPSES, QUEUE_PREFIX, parseRecord } from '../src/protocol/record.ts';
+import { settle, settledLease } from '../src/protocol/settle.ts';
+import { Guarded, type Answer, type Pod } from '../harness/cluster/guarded.ts';
+import setup, { sharedCluster } from '../harness/cluster/shared.ts';
 import type { Figure } from './report.ts';
-import { median } from './statistics.ts';
+import { median } from '../harness/util/statistics.ts';
 
 /** Other sessions in the guarded namespace, such as `npm run bench -- guard 100 1000`. */
 const given = process.argv.slice(3).filter((word) => word !== '--before-1.36');

@@ -1,8 +1,8 @@
-import type { Lease } from '../src/formats/lease.ts';
+import type { Lease } from '../src/protocol/lease.ts';
 import { connect, type Held } from '../src/index.ts';
 import { BareClient, BareSocket, handover, lockLease } from './bare.ts';
-import { monotonic } from './statistics.ts';
-import { serve } from './worker.ts';
+import { monotonic } from '../harness/util/statistics.ts';
+import { serve } from '../harness/process/worker.ts';
 
 const leasehold = await connect();
 const bare = new BareClient();

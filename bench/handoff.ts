@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Figure } from './report.ts';
 import { Site } from './site.ts';
-import { median, quantile } from './statistics.ts';
+import { median, quantile } from '../harness/util/statistics.ts';
 
 const locks = 100;
 const waitMilliseconds = 31_000;

@@ -1,5 +1,5 @@
-import { monotonic } from './statistics.ts';
-import { serve } from './worker.ts';
+import { monotonic } from '../harness/util/statistics.ts';
+import { serve } from '../harness/process/worker.ts';
 
 /**
  * In the worker: holds locks until it is killed, or waits for them and says when it was granted each.

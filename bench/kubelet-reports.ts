@@ -1,4 +1,4 @@
-import type { World } from '../test/e2e/world.ts';
+import type { World } from '../harness/pods/world.ts';
 
 interface Pod {
   readonly metadata: { readonly name: string };

@@ -2,11 +2,11 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import type { ClusterAccess } from '../test/cluster/access.ts';
-import { startCluster } from '../test/cluster/server.ts';
+import type { ClusterAccess } from '../harness/cluster/access.ts';
+import { startCluster } from '../harness/cluster/server.ts';
 import { build } from './build.ts';
 import type { Figure } from './report.ts';
-import { median, monotonic } from './statistics.ts';
+import { median, monotonic } from '../harness/util/statistics.ts';
 
 const program = join(import.meta.dirname, '../dist/cli/main.js');
 const leases = 10_000;

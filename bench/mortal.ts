@@ -1,4 +1,4 @@
-import type { Worker } from './worker.ts';
+import type { Worker } from '../harness/process/worker.ts';
 
 /** Servers of which some are killed again and again. */
 export interface Mortal {

@@ -14,11 +14,11 @@ import {
   populate,
   putPod,
   terminated,
-} from '../test/embedded/population.ts';
+} from '../harness/cluster/population.ts';
 import { build } from './build.ts';
 import { memoryOf, processorTimeOf } from './proc.ts';
 import type { Figure } from './report.ts';
-import { median, monotonic } from './statistics.ts';
+import { median, monotonic } from '../harness/util/statistics.ts';
 
 const program = join(import.meta.dirname, '../dist/cli/main.js');
 /** As in the chart's Deployment: Node takes the second value from the Pod's memory limit. */

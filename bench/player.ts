@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { monotonic } from './statistics.ts';
-import { serve } from './worker.ts';
+import { monotonic } from '../harness/util/statistics.ts';
+import { serve } from '../harness/process/worker.ts';
 
 /** What a process takes and gives back; of a counter, what it adds. */
 export interface Primitive {

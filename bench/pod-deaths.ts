@@ -1,6 +1,6 @@
-import { installOperator } from '../test/e2e/operator.ts';
-import type { Line } from '../test/e2e/story.ts';
-import type { World } from '../test/e2e/world.ts';
+import { installOperator } from '../harness/pods/operator.ts';
+import type { Line } from '../harness/pods/story.ts';
+import type { World } from '../harness/pods/world.ts';
 import {
   alone,
   clientGo,
@@ -13,9 +13,9 @@ import {
 import { hostProcess } from './proc.ts';
 import { KubeletReports } from './kubelet-reports.ts';
 import { peerDeath } from './peers/death.ts';
-import type { PeerServer } from './peers/peer-server.ts';
+import type { PeerServer } from '../harness/databases/peer-server.ts';
 import type { Figure } from './report.ts';
-import { median, quantile } from './statistics.ts';
+import { median, quantile } from '../harness/util/statistics.ts';
 import { Succession, type Passing } from './succession.ts';
 
 /**

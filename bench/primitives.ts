@@ -1,5 +1,5 @@
 import { adding, compare, cycle, handover, meeting, type Contests } from './contests.ts';
-import { checkPeers } from './peers/programs.ts';
+import { checkPeers } from '../harness/databases/programs.ts';
 import type { Figure } from './report.ts';
 import { Site } from './site.ts';
 import { gather } from './teams.ts';

@@ -1,13 +1,13 @@
-import { startElector } from '../test/cluster/elector.ts';
+import { startElector } from '../harness/cluster/elector.ts';
 import { build } from './build.ts';
-import { startPostgres } from './peers/postgres.ts';
-import { checkPeers } from './peers/programs.ts';
-import { startRedis } from './peers/redis.ts';
+import { startPostgres } from '../harness/databases/postgres.ts';
+import { checkPeers } from '../harness/databases/programs.ts';
+import { startRedis } from '../harness/databases/redis.ts';
 import { peerDeath, untilGranted } from './peers/death.ts';
 import { memoryOf } from './proc.ts';
 import type { Figure } from './report.ts';
 import { Site } from './site.ts';
-import { median, monotonic, quantile } from './statistics.ts';
+import { median, monotonic, quantile } from '../harness/util/statistics.ts';
 import { holdSupervised } from './supervised.ts';
 
 const deaths = 60;

@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { installOperator } from '../test/e2e/operator.ts';
-import { rollOut } from '../test/e2e/rollout.ts';
-import type { Line } from '../test/e2e/story.ts';
-import { eventually } from '../test/cli/program.ts';
-import type { World } from '../test/e2e/world.ts';
-import { median, sum } from './statistics.ts';
+import { installOperator } from '../harness/pods/operator.ts';
+import { rollOut } from '../harness/pods/rollout.ts';
+import type { Line } from '../harness/pods/story.ts';
+import { eventually } from '../harness/process/program.ts';
+import type { World } from '../harness/pods/world.ts';
+import { median, sum } from '../harness/util/statistics.ts';
 
 const probeMilliseconds = 50;
 /** Candidates are young if they have stood for half as long as the leader: longer than an update takes twice. */

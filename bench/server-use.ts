@@ -1,8 +1,8 @@
 import { request } from 'node:http';
 import { join } from 'node:path';
-import type { ClusterAccess } from '../test/cluster/access.ts';
-import { RequestCounts } from '../test/cluster/metrics.ts';
-import type { Cluster } from '../test/cluster/server.ts';
+import type { ClusterAccess } from '../harness/cluster/access.ts';
+import { RequestCounts } from '../harness/cluster/metrics.ts';
+import type { Cluster } from '../harness/cluster/server.ts';
 
 const longRunning = /^apiserver_longrunning_requests\{([^}]*)\} (\S+)$/gm;
 

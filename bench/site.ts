@@ -1,10 +1,10 @@
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { ClusterAccess } from '../test/cluster/access.ts';
-import { startCluster } from '../test/cluster/server.ts';
-import startSharedCluster, { sharedCluster } from '../test/cluster/shared.ts';
-import { Worker } from './worker.ts';
+import type { ClusterAccess } from '../harness/cluster/access.ts';
+import { startCluster } from '../harness/cluster/server.ts';
+import startSharedCluster, { sharedCluster } from '../harness/cluster/shared.ts';
+import { Worker } from '../harness/process/worker.ts';
 
 const serviceAccount = 'bench';
 const verbs = ['get', 'watch', 'create', 'update', 'patch', 'delete'];

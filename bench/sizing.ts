@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { formatEntry } from '../src/formats/entry.ts';
-import { microTime, type Lease } from '../src/formats/lease.ts';
-import { HOLDER_PREFIX, NEVER_LAPSES, QUEUE_PREFIX } from '../src/formats/record.ts';
-import { newSessionLease } from '../src/formats/session-lease.ts';
-import { startCluster, type Cluster } from '../test/cluster/server.ts';
+import { formatEntry } from '../src/protocol/entry.ts';
+import { microTime, type Lease } from '../src/protocol/lease.ts';
+import { HOLDER_PREFIX, NEVER_LAPSES, QUEUE_PREFIX } from '../src/protocol/record.ts';
+import { newSessionLease } from '../src/protocol/session-lease.ts';
+import { startCluster, type Cluster } from '../harness/cluster/server.ts';
 import type { Figure } from './report.ts';
 import { serverUse } from './server-use.ts';
 
@@ -14,7 +14,7 @@ const writesOfALock = 1_000;
 const waiters = [0, 10, 100];
 const pods = { uid: '7a5d6e7c-3b0f-4b4e-9d2a-5f1c8e6b9a10', name: 'billing-7d9f8c6b5-x2kq4' };
 
-/** The bytes that sessions and locks take in etcd. `test/real/requests.test.ts` counts the requests. */
+/** The bytes that sessions and locks take in etcd. `test/cluster/api/requests.test.ts` counts the requests. */
 export async function measure(): Promise<Figure[]> {
   // All that etcd counts is then of this bench.
   await using cluster = await startCluster();

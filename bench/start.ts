@@ -10,7 +10,7 @@ import { preloadArguments, stripped } from './plain.ts';
 import { memoryOf } from './proc.ts';
 import type { Figure } from './report.ts';
 import { Site } from './site.ts';
-import { median } from './statistics.ts';
+import { median } from '../harness/util/statistics.ts';
 
 const run = promisify(execFile);
 const root = join(import.meta.dirname, '..');

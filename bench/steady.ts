@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { PARTITIONS, partitionOf } from '../src/lock-server/server/messages.ts';
-import { monotonic } from './statistics.ts';
-import { serve } from './worker.ts';
+import { monotonic } from '../harness/util/statistics.ts';
+import { serve } from '../harness/process/worker.ts';
 
 const pauseMilliseconds = 2;
 /** Before a caller repeats what has failed. */

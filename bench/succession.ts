@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Line } from '../test/e2e/story.ts';
-import { eventually } from '../test/cli/program.ts';
-import type { World } from '../test/e2e/world.ts';
+import type { Line } from '../harness/pods/story.ts';
+import { eventually } from '../harness/process/program.ts';
+import type { World } from '../harness/pods/world.ts';
 import type { Contender } from './contender.ts';
 
 /** One holds, two wait. The kubelet lets a container that ends again and again wait, so they are new each time. */

@@ -1,8 +1,9 @@
 import { Curator } from './peers/curator/curator.ts';
 import { startEtcd } from './peers/etcd.ts';
-import { startPostgres } from './peers/postgres.ts';
-import { startRedis } from './peers/redis.ts';
+import { startPostgres } from '../harness/databases/postgres.ts';
+import { startRedis } from '../harness/databases/redis.ts';
 import type { Player } from './player.ts';
+import { startClient } from './peers/peer-worker.ts';
 
 type Start = () => Player | Promise<Player>;
 
@@ -10,11 +11,11 @@ type Start = () => Player | Promise<Player>;
 const starts = {
   async redis(ends: AsyncDisposableStack): Promise<Start> {
     const redis = ends.use(await startRedis());
-    return () => redis.worker('redis-player.ts');
+    return () => startClient(redis, 'redis-player.ts');
   },
   async postgres(ends: AsyncDisposableStack): Promise<Start> {
     const postgres = ends.use(await startPostgres());
-    return () => postgres.worker('postgres-player.ts');
+    return () => startClient(postgres, 'postgres-player.ts');
   },
   async curator(ends: AsyncDisposableStack): Promise<Start> {
     const curator = ends.use(await Curator.start());
@@ -22,7 +23,7 @@ const starts = {
   },
   async etcd(ends: AsyncDisposableStack): Promise<Start> {
     const etcd = ends.use(await startEtcd());
-    return () => etcd.worker('etcd-player.ts');
+    return () => startClient(etcd, 'etcd-player.ts');
   },
 };
 

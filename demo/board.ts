@@ -1,5 +1,5 @@
 import { performance } from 'node:perf_hooks';
-import { median } from '../bench/statistics.ts';
+import { median } from '../harness/util/statistics.ts';
 import type { Cluster } from './cluster.ts';
 import type { TimedEvent } from './events.ts';
 import type { History } from './history.ts';

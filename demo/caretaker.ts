@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { signal } from '../test/chaos/child.ts';
+import { signal } from '../harness/process/child.ts';
 import type { FromCaretaker, ToCaretaker } from './messages.ts';
 import { RESTORE } from './screen-codes.ts';
 

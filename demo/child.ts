@@ -1,5 +1,5 @@
 import { flushCompileCache } from 'node:module';
-import { joinParent, settingsOfChild } from '../test/chaos/child.ts';
+import { joinParent, settingsOfChild } from '../harness/process/child.ts';
 import type { WorkerSettings } from './messages.ts';
 
 /** What the demo has told this process, a child of it, and when it asks it to end. */

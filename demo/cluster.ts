@@ -1,9 +1,9 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { unlessThrown } from '../src/base/errors.ts';
-import type { Lease } from '../src/formats/lease.ts';
-import { parseRecord } from '../src/formats/record.ts';
-import type { Cluster as OpenCluster } from '../src/cluster/cluster.ts';
+import { unlessThrown } from '../src/util/errors.ts';
+import type { Lease } from '../src/protocol/lease.ts';
+import { parseRecord } from '../src/protocol/record.ts';
+import type { Cluster as OpenCluster } from '../src/kube/cluster.ts';
 import { clusterOf } from '../src/testing/connect-to-server.ts';
 import { ApiServer } from '../src/testing/index.ts';
 

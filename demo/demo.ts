@@ -1,9 +1,9 @@
 import { performance } from 'node:perf_hooks';
-import { firstAbort } from '../src/base/abort.ts';
-import { serveDashboard } from '../src/cli/dashboard/serve-dashboard.ts';
-import { setInvocation } from '../src/cli/output/command-line.ts';
-import type { Death } from '../test/chaos/child.ts';
-import { SeededRandom } from '../test/chaos/random.ts';
+import { firstAbort } from '../src/util/abort.ts';
+import { serveDashboard } from '../src/dashboard/server/serve-dashboard.ts';
+import { setInvocation } from '../src/cli-runtime/output/command-line.ts';
+import type { Death } from '../harness/process/child.ts';
+import { SeededRandom } from '../harness/util/seeded-random.ts';
 import { boardOf, type Board } from './board.ts';
 import { Care } from './care.ts';
 import { Cluster } from './cluster.ts';

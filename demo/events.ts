@@ -1,4 +1,4 @@
-import { timeText } from '../test/chaos/markdown.ts';
+import { timeText } from '../harness/util/markdown.ts';
 
 /** Something that happened in the demo, for people. */
 export type DemoEvent =

@@ -1,4 +1,4 @@
-import type { Colour, Paint } from '../src/cli/output/paint.ts';
+import type { Colour, Paint } from '../src/cli-runtime/output/paint.ts';
 import type { Board, WorkerRow } from './board.ts';
 import {
   clockText,

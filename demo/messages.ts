@@ -1,4 +1,4 @@
-import type { Child } from '../test/chaos/child.ts';
+import type { Child } from '../harness/process/child.ts';
 
 /** What the demo's processes tell each other, over the channel that Node opens to a child. */
 

@@ -1,4 +1,4 @@
-import type { Card, Group, Happening, Panel, PanelButton } from '../src/cli/dashboard/messages.ts';
+import type { Card, Group, Happening, Panel, PanelButton } from '../src/dashboard/shared/messages.ts';
 import type { Board, WorkerRow } from './board.ts';
 import { counted, durationText, type DemoEvent } from './events.ts';
 

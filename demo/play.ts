@@ -1,4 +1,4 @@
-import { paintStdout } from '../src/cli/output/paint.ts';
+import { paintStdout } from '../src/cli-runtime/output/paint.ts';
 import type { Board } from './board.ts';
 import { runDemo, TTL_SECONDS, type Options } from './demo.ts';
 import { commands, eventText, momentText, type TimedEvent } from './events.ts';

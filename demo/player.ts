@@ -1,5 +1,5 @@
-import type { PanelSource } from '../src/cli/dashboard/serve-dashboard.ts';
-import type { Happening, Panel } from '../src/cli/dashboard/messages.ts';
+import type { PanelSource } from '../src/dashboard/server/serve-dashboard.ts';
+import type { Happening, Panel } from '../src/dashboard/shared/messages.ts';
 import type { DemoEvent } from './events.ts';
 import type { Operation } from './messages.ts';
 import { lineOf, panelOf, type Strike } from './panel.ts';

@@ -1,5 +1,5 @@
 import { parseArgs } from 'node:util';
-import { textOf } from '../src/base/errors.ts';
+import { textOf } from '../src/util/errors.ts';
 import type { Options } from './demo.ts';
 
 const USAGE = 64;

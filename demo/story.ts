@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { untilOver } from '../src/base/abort.ts';
-import type { SeededRandom } from '../test/chaos/random.ts';
+import { untilOver } from '../src/util/abort.ts';
+import type { SeededRandom } from '../harness/util/seeded-random.ts';
 import type { Board } from './board.ts';
 import type { Seen } from './history.ts';
 

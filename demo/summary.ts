@@ -1,4 +1,4 @@
-import { median } from '../bench/statistics.ts';
+import { median } from '../harness/util/statistics.ts';
 import { counted, durationText } from './events.ts';
 import type { Figures, Interruption } from './history.ts';
 

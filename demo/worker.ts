@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { connect, isLeaseholdError, type Held, type Leadership } from '../src/index.ts';
-import { SeededRandom } from '../test/chaos/random.ts';
+import { SeededRandom } from '../harness/util/seeded-random.ts';
 import { beginAsChild } from './child.ts';
 import type { Answer, Operation, Order, ToWorker } from './messages.ts';
 import { ORDERS } from './orders.ts';

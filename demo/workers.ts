@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { isAborted } from '../src/base/abort.ts';
-import { Child, type Death } from '../test/chaos/child.ts';
-import { SeededRandom } from '../test/chaos/random.ts';
+import { isAborted } from '../src/util/abort.ts';
+import { Child, type Death } from '../harness/process/child.ts';
+import { SeededRandom } from '../harness/util/seeded-random.ts';
 import type { Care } from './care.ts';
 import type { Cluster } from './cluster.ts';
 import type { FromWorker, WorkerProcess } from './messages.ts';

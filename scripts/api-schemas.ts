@@ -1,6 +1,6 @@
 /**
  * Writes `src/testing/api-server/schemas.json`: what the embedded API server knows of the objects that
- * it serves. It is taken from the OpenAPI of the kube-apiserver of `test/cluster`, without descriptions,
+ * it serves. It is taken from the OpenAPI of the kube-apiserver of `harness/cluster`, without descriptions,
  * and the numbers of fields in protobuf from the Go modules that this was built from.
  *
  *     node scripts/api-schemas.ts
@@ -8,7 +8,7 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { startCluster } from '../test/cluster/server.ts';
+import { startCluster } from '../harness/cluster/server.ts';
 
 type Json = Record<string, unknown>;
 
@@ -34,7 +34,7 @@ const DOCUMENTS = [
 ];
 const EXTENSION = 'x-kubernetes-';
 const OUTPUT = join(import.meta.dirname, '../src/testing/api-server/schemas.json');
-const MODULES = join(import.meta.dirname, '../test/cluster');
+const MODULES = join(import.meta.dirname, '../harness/cluster');
 
 /** A field of a message in protobuf. */
 interface Field {

@@ -2,7 +2,7 @@
  * Builds the package into `dist`, or into the directory given: library and commands in CommonJS, which every loader,
  * bundler and test runner reads, together with the packages that they use.
  */
-import { chmodSync, globSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, cpSync, globSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
 import { join, resolve } from 'node:path';
 import { rolldown, type OutputChunk, type Plugin } from 'rolldown';
@@ -29,8 +29,8 @@ const commands = {
   main: 'src/cli/main.ts',
   'kubectl-plugin': 'src/cli/kubectl-plugin.ts',
   'kubectl-complete': 'src/cli/kubectl-complete.ts',
-  supervise: 'src/cli/supervise.ts',
-  watchdog: 'src/cli/watchdog.ts',
+  supervise: 'src/supervisor/supervise.ts',
+  watchdog: 'src/supervisor/watchdog/watchdog.ts',
 };
 
 /**
@@ -38,12 +38,13 @@ const commands = {
  * V8 needs to parse the largest file: 1.5 MiB less than with one file for all.
  */
 const parts = [
-  ...['base', 'formats', 'cluster', 'lease', 'session', 'lock', 'election', 'teams', 'schedule'],
-  ...['state', 'lock-server', 'inspect', 'api'],
+  ...['util', 'protocol', 'kube', 'session'],
+  ...['lock', 'election', 'group', 'shards', 'schedule', 'state'],
+  ...['lock-server', 'inspect', 'client'],
 ].map((name) => ({
   name,
-  // What is only needed outside of a Pod is loaded later.
-  test: new RegExp(`/src/${name}/(?!access/)`),
+  // Kubeconfig support is only needed outside of a Pod, and is loaded on demand.
+  test: new RegExp(`/src/(primitives/)?${name}/(?!config/)`),
 }));
 
 const CLIENT_NODE = '@kubernetes/client-node';
@@ -207,5 +208,7 @@ writeFileSync(join(directory, 'package.json'), '{ "type": "commonjs" }\n');
 for (const name of ['main', 'kubectl-plugin', 'kubectl-complete']) {
   chmodSync(join(directory, `cli/${name}.js`), 0o755);
 }
+// Code generators read the sidecar's API from this path of the package.
+cpSync('src/sidecar/openapi.json', 'docs/openapi.json');
 rmSync(target, { recursive: true, force: true });
 renameSync(directory, target);

@@ -6,7 +6,7 @@
  */
 import { readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { runHelm } from '../test/chart/helm.ts';
+import { runHelm } from '../harness/helm/helm.ts';
 import { GENERATED_DIRECTORIES, generatedFiles } from './chart/generated.ts';
 
 const root = join(import.meta.dirname, '..');

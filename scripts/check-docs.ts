@@ -13,7 +13,7 @@ const PAGES = [
   ...globSync('clients/*/README.md'),
 ];
 const INDEX = join('docs', 'README.md');
-const CODE = globSync('{src,test,bench,demo,examples,scripts}/**/*.ts');
+const CODE = globSync('{src,test,harness,bench,demo,examples,scripts}/**/*.ts');
 const { scripts, files } = JSON.parse(readFileSync('package.json', 'utf8')) as {
   scripts: Record<string, string>;
   files: string[];
@@ -41,9 +41,9 @@ for (const [page, text] of texts) {
       check(page, `the heading ${target}`, anchors.get(file)?.has(anchor) ?? false);
     }
   }
-  // Such as `test/guard`, in text and in commands.
+  // Such as `test/cluster/guard`, in text and in commands.
   for (const [path] of text.matchAll(
-    /(?<![\w./-])(src|test|bench|scripts|docs|examples)\/[\w./-]*\w/g,
+    /(?<![\w./-])(src|test|harness|bench|scripts|docs|examples)\/[\w./-]*\w/g,
   )) {
     check(page, path, existsSync(path));
   }

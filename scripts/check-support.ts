@@ -30,7 +30,7 @@ const USES: readonly Use[] = [
   // Users may need the oldest Node for as long as it is supported.
   { file: 'package.json', pattern: /^ {4}"node": ">=(\d+)/m, product: 'Node', months: 0 },
   {
-    file: 'test/cluster/go.mod',
+    file: 'harness/cluster/go.mod',
     pattern: /k8s\.io\/kubernetes v(\d+\.\d+)/,
     product: 'Kubernetes',
   },

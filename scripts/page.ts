@@ -2,7 +2,7 @@ import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { rolldown, type OutputChunk } from 'rolldown';
 
-const SOURCES = 'src/browser';
+const SOURCES = 'src/dashboard/web';
 
 /** Builds the page of `leasehold dashboard`, with all that it needs: it loads nothing from other machines. */
 export async function buildPage(folder: string): Promise<OutputChunk[]> {

@@ -1,10 +1,10 @@
 /** `npm run test:cluster`: the tests that need a real API server, a released version or another program. */
-import { findHelm } from './chart/helm.ts';
-import { findPrometheus } from './chart/prometheus.ts';
-import { cacheRoot, findBinaries, findElector, findKubectl } from './cluster/binaries.ts';
-import { ClusterUnavailableError } from './cluster/errors.ts';
-import { ReleasedUnavailableError, findReleased } from './compatibility/builds.ts';
-import { runProjects } from './run-projects.ts';
+import { findHelm } from '../harness/helm/helm.ts';
+import { findPrometheus } from './cluster/chart/prometheus.ts';
+import { cacheRoot, findBinaries, findElector, findKubectl } from '../harness/cluster/binaries.ts';
+import { ClusterUnavailableError } from '../harness/cluster/errors.ts';
+import { ReleasedUnavailableError, findReleased } from './release/compatibility/builds.ts';
+import { runProjects } from './support/run-projects.ts';
 
 process.stderr.write(`\
 These tests take about 15 minutes on two cores. The first run takes up to 20

@@ -1,4 +1,4 @@
 /** `npm test`: every feature, on the embedded API server and in virtual time. It needs only Node. */
-import { runProjects } from './run-projects.ts';
+import { runProjects } from './support/run-projects.ts';
 
 process.exitCode = await runProjects(['unit*', 'search', 'embedded']);

@@ -1,6 +1,6 @@
 import type { Figure } from '../report.ts';
 import type { Site } from '../site.ts';
-import { jainIndex, median, monotonic, sum } from '../statistics.ts';
+import { jainIndex, median, monotonic, sum } from '../../harness/util/statistics.ts';
 import { gather, inTurn, rivals, type Contestant } from '../teams.ts';
 import { Servers } from './servers.ts';
 

@@ -1,6 +1,6 @@
 import { connect, type Held, type Leasehold } from '../../src/index.ts';
-import { collectGarbage } from '../../test/soak/collected.ts';
-import { serve } from '../worker.ts';
+import { collectGarbage } from '../../harness/util/collected.ts';
+import { serve } from '../../harness/process/worker.ts';
 
 const service = process.env.LEASEHOLD_BENCH_SERVER ?? '';
 const clients: Leasehold[] = [];

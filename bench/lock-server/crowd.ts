@@ -2,10 +2,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { memoryOf } from '../proc.ts';
 import type { Figure } from '../report.ts';
 import type { Site } from '../site.ts';
-import { sum } from '../statistics.ts';
-import type { Worker } from '../worker.ts';
+import { sum } from '../../harness/util/statistics.ts';
+import type { Worker } from '../../harness/process/worker.ts';
 import { startRedisTls } from './redis-tls.ts';
 import { Servers } from './servers.ts';
+import { startClient } from '../peers/peer-worker.ts';
 
 const processes = 5;
 const clientsOfEach = 20;
@@ -22,7 +23,7 @@ export async function crowd(site: Site): Promise<Figure[]> {
   await using _ = redis;
   const environment = { PEER_AUTHORITY: authority };
   const theirs = Array.from({ length: processes }, () =>
-    redis.worker('../lock-server/redis-crowd-worker.ts', environment),
+    startClient(redis, '../lock-server/redis-crowd-worker.ts', environment),
   );
   const ofRedis = async (): Promise<Use> => ({
     server: resident(redis.pid),

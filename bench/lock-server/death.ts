@@ -1,8 +1,8 @@
 import { peerDeath, untilGranted } from '../peers/death.ts';
-import { startPostgres } from '../peers/postgres.ts';
+import { startPostgres } from '../../harness/databases/postgres.ts';
 import type { Figure } from '../report.ts';
 import type { Site } from '../site.ts';
-import { median, quantile } from '../statistics.ts';
+import { median, quantile } from '../../harness/util/statistics.ts';
 import { holdSupervised } from '../supervised.ts';
 import { Servers } from './servers.ts';
 

@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { SupervisedProcess } from '../../test/cluster/process.ts';
+import type { SupervisedProcess } from '../../harness/process/process.ts';
 import type { Mortal } from '../mortal.ts';
 import { EtcdMembers } from '../peers/etcd-members.ts';
 import { RedisSentinel } from '../peers/redis-sentinel.ts';
 import type { Figure } from '../report.ts';
 import type { Site } from '../site.ts';
-import { median, sum } from '../statistics.ts';
+import { median, sum } from '../../harness/util/statistics.ts';
 import type { Told } from '../steady.ts';
 import { Servers } from './servers.ts';
 

@@ -1,5 +1,5 @@
 import { connect } from '../../src/index.ts';
-import { serve } from '../worker.ts';
+import { serve } from '../../harness/process/worker.ts';
 import { crowd, oneByOne } from './pairs.ts';
 
 const leasehold = await connect();

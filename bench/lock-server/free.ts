@@ -1,10 +1,11 @@
 import type { Endpoint } from '../../src/lock-server/server/network.ts';
 import type { Figure } from '../report.ts';
 import type { Site } from '../site.ts';
-import { median, quantile } from '../statistics.ts';
-import type { Worker } from '../worker.ts';
+import { median, quantile } from '../../harness/util/statistics.ts';
+import type { Worker } from '../../harness/process/worker.ts';
 import { startRedisTls } from './redis-tls.ts';
 import { Servers } from './servers.ts';
+import { startClient } from '../peers/peer-worker.ts';
 
 const rounds = 24;
 /** Not counted: the programs are compiled while they run. */
@@ -28,7 +29,7 @@ export async function free(site: Site): Promise<Figure[]> {
   await using _ = redis;
   const ours = await single.worker('free-worker.ts');
   const ofPair = await pair.worker('free-worker.ts');
-  const theirs = redis.worker('../lock-server/redis-free-worker.ts', { PEER_AUTHORITY: authority });
+  const theirs = startClient(redis, '../lock-server/redis-free-worker.ts', { PEER_AUTHORITY: authority });
   const [plain, plainPair] = [await plainClient(site, 1), await plainClient(site, 2)];
   const contestants = [ours, ofPair, theirs, plain, plainPair];
   const samples = new Map<Worker, Samples>(

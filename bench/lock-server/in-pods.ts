@@ -1,14 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Lease } from '../../src/formats/lease.ts';
+import type { Lease } from '../../src/protocol/lease.ts';
 import { factsOf } from '../../src/inspect/facts.ts';
 import { Snapshot } from '../../src/inspect/snapshot.ts';
 import { PARTITIONS } from '../../src/lock-server/server/messages.ts';
-import { childOf } from '../../test/cli/program.ts';
-import { beginOrders, longestWait } from '../../test/e2e/orders.ts';
-import type { World } from '../../test/e2e/world.ts';
+import { childOf } from '../../harness/process/program.ts';
+import { beginOrders, longestWait } from '../../harness/pods/orders.ts';
+import type { World } from '../../harness/pods/world.ts';
 import { hostProcess } from '../proc.ts';
 import type { Figure } from '../report.ts';
-import { median } from '../statistics.ts';
+import { median } from '../../harness/util/statistics.ts';
 
 /** As the chart has it by default. */
 const replicas = 3;

@@ -1,5 +1,5 @@
 import { build } from '../build.ts';
-import { checkPeers, type Peer } from '../peers/programs.ts';
+import { checkPeers, type Peer } from '../../harness/databases/programs.ts';
 import type { Figure } from '../report.ts';
 import { Site } from '../site.ts';
 

@@ -1,4 +1,4 @@
-import { monotonic } from '../statistics.ts';
+import { monotonic } from '../../harness/util/statistics.ts';
 
 /** Takes the lock of this name, which is free, and gives it back. */
 type Pair = (name: string) => Promise<void>;

@@ -1,8 +1,8 @@
-import { atLast } from '../../src/base/soon.ts';
+import { atLast } from '../../src/util/soon.ts';
 import { ENOUGH, Lines, partitionOf } from '../../src/lock-server/server/messages.ts';
 import type { Channel, Endpoint } from '../../src/lock-server/server/network.ts';
 import { dial, tlsNetwork } from '../../src/lock-server/server/tls-network.ts';
-import { serve } from '../worker.ts';
+import { serve } from '../../harness/process/worker.ts';
 import { crowd, oneByOne } from './pairs.ts';
 
 // What the messages of a free lock cost between processes of Node. Each is answered at once: nobody keeps or checks anything.

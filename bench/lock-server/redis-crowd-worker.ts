@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { Redis } from 'ioredis';
-import { collectGarbage } from '../../test/soak/collected.ts';
-import { serve } from '../worker.ts';
+import { collectGarbage } from '../../harness/util/collected.ts';
+import { serve } from '../../harness/process/worker.ts';
 
 const ttlMilliseconds = 600_000;
 const clients: Redis[] = [];

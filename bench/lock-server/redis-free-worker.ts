@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { Redis, type Result } from 'ioredis';
-import { serve } from '../worker.ts';
+import { serve } from '../../harness/process/worker.ts';
 import { crowd, oneByOne } from './pairs.ts';
 
 declare module 'ioredis' {

@@ -1,8 +1,8 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { createAuthority, createServingCertificate } from '../../test/cluster/certificates.ts';
-import { freePort } from '../../test/cluster/ports.ts';
-import { PeerServer, peerDirectory } from '../peers/peer-server.ts';
+import { createAuthority, createServingCertificate } from '../../harness/cluster/certificates.ts';
+import { freePort } from '../../harness/process/ports.ts';
+import { PeerServer, peerDirectory } from '../../harness/databases/peer-server.ts';
 
 /** One Redis without persistence that speaks TLS, and the authority that its clients trust. */
 export async function startRedisTls(): Promise<{ server: PeerServer; authority: string }> {

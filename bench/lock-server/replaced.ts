@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Figure } from '../report.ts';
 import type { Site } from '../site.ts';
-import { median, sum } from '../statistics.ts';
+import { median, sum } from '../../harness/util/statistics.ts';
 import type { Told } from '../steady.ts';
 import { Servers } from './servers.ts';
 

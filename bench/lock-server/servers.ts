@@ -1,8 +1,8 @@
 import { join } from 'node:path';
-import { childrenOf, eventually } from '../../test/cli/program.ts';
-import { SupervisedProcess } from '../../test/cluster/process.ts';
+import { childrenOf, eventually } from '../../harness/process/program.ts';
+import { SupervisedProcess } from '../../harness/process/process.ts';
 import { inPodArguments, type Site } from '../site.ts';
-import type { Worker } from '../worker.ts';
+import type { Worker } from '../../harness/process/worker.ts';
 
 const program = join(import.meta.dirname, '../../dist/cli/main.js');
 

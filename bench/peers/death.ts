@@ -1,7 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { monotonic } from '../statistics.ts';
-import type { Worker } from '../worker.ts';
-import type { PeerServer } from './peer-server.ts';
+import { monotonic } from '../../harness/util/statistics.ts';
+import type { Worker } from '../../harness/process/worker.ts';
+import type { PeerServer } from '../../harness/databases/peer-server.ts';
+import { startClient } from './peer-worker.ts';
 
 /** The next one has asked, and waits, by then. */
 const gapMilliseconds = 100;
@@ -14,8 +15,8 @@ export async function peerDeath(
   ttlMilliseconds = 0,
 ): Promise<number> {
   const environment = { PEER_TTL_MILLISECONDS: String(ttlMilliseconds) };
-  const holder = server.worker(program, environment);
-  const waiter = server.worker(program, environment);
+  const holder = startClient(server, program, environment);
+  const waiter = startClient(server, program, environment);
   await holder.call('hold', name);
   await waiter.call('wait', name);
   const took = await untilGranted(waiter, name, holder.pid);

@@ -1,8 +1,9 @@
-import { eventually } from '../../test/cli/program.ts';
+import { eventually } from '../../harness/process/program.ts';
 import type { Mortal } from '../mortal.ts';
-import type { Worker } from '../worker.ts';
+import type { Worker } from '../../harness/process/worker.ts';
 import { startEtcdMembers } from './etcd.ts';
-import { peerWorker, type PeerServer } from './peer-server.ts';
+import type { PeerServer } from '../../harness/databases/peer-server.ts';
+import { peerWorker } from './peer-worker.ts';
 
 /** An etcd of three members, of which the leader is killed. */
 export class EtcdMembers implements Mortal, AsyncDisposable {

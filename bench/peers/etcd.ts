@@ -1,7 +1,7 @@
 import { join } from 'node:path';
-import { findEtcd } from '../../test/cluster/binaries.ts';
-import { freePort } from '../../test/cluster/ports.ts';
-import { PeerServer, peerDirectory } from './peer-server.ts';
+import { findEtcd } from '../../harness/cluster/binaries.ts';
+import { freePort } from '../../harness/process/ports.ts';
+import { PeerServer, peerDirectory } from '../../harness/databases/peer-server.ts';
 
 /** One etcd with its default settings: it waits for the disk at each write. */
 export async function startEtcd(): Promise<PeerServer> {

@@ -1,11 +1,12 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
-import { freePort } from '../../test/cluster/ports.ts';
-import { eventually } from '../../test/cli/program.ts';
+import { freePort } from '../../harness/process/ports.ts';
+import { eventually } from '../../harness/process/program.ts';
 import type { Mortal } from '../mortal.ts';
-import type { Worker } from '../worker.ts';
-import { PeerServer, peerDirectory, peerWorker } from './peer-server.ts';
+import type { Worker } from '../../harness/process/worker.ts';
+import { PeerServer, peerDirectory } from '../../harness/databases/peer-server.ts';
+import { peerWorker } from './peer-worker.ts';
 
 const NAME = 'mymaster';
 

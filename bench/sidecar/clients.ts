@@ -1,12 +1,12 @@
 import { mkdtempDisposable } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Driver } from '../../test/clients/driver.ts';
-import { buildDriver, selectedLanguages } from '../../test/clients/languages.ts';
+import { Driver } from '../../harness/clients/driver.ts';
+import { buildDriver, selectedLanguages } from '../../harness/clients/languages.ts';
 import { Servers } from '../lock-server/servers.ts';
 import type { Figure } from '../report.ts';
 import type { Site } from '../site.ts';
-import { median } from '../statistics.ts';
+import { median } from '../../harness/util/statistics.ts';
 import { Sidecar } from './sidecar.ts';
 
 const SERVICE = 'sidecar';

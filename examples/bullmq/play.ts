@@ -1,4 +1,4 @@
-import { startRedis } from '../../bench/peers/redis.ts';
+import { startRedis } from '../../harness/databases/redis.ts';
 import { say, type Stage } from '../stage/stage.ts';
 
 const WORKERS = ['worker-1', 'worker-2', 'worker-3'];

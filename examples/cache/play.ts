@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { Redis } from 'ioredis';
-import { startRedis } from '../../bench/peers/redis.ts';
+import { startRedis } from '../../harness/databases/redis.ts';
 import { say, type Stage } from '../stage/stage.ts';
 import type { Fault, Worker, WorkerOptions } from '../stage/worker.ts';
 

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { Client } from 'pg';
-import { startPostgres } from '../../bench/peers/postgres.ts';
+import { startPostgres } from '../../harness/databases/postgres.ts';
 import type { Stage } from './stage.ts';
 
 const TRIES = 400;

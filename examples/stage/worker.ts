@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
-import { SupervisedProcess } from '../../test/cluster/process.ts';
+import { SupervisedProcess } from '../../harness/process/process.ts';
 
 const FROM_SOURCE = new URL('from-source.ts', import.meta.url).href;
 const FAULT = new URL('fault.ts', import.meta.url).href;

@@ -1,5 +1,5 @@
 import { Command } from 'commander';
-import { addClusterOptions } from './connection-options.ts';
+import { addClusterOptions } from '../cli-runtime/connection-options.ts';
 
 /** Moves options that stand before the command, as people type them for kubectl, behind it. */
 export function commandFirst(words: readonly string[]): readonly string[] {

@@ -1,8 +1,8 @@
 import { Command, type Option } from 'commander';
-import type { Cluster } from '../cluster/cluster.ts';
+import type { Cluster } from '../kube/cluster.ts';
 import type { Facts } from '../inspect/facts.ts';
 import { commandFirst } from './command-first.ts';
-import { addClusterOptions, type ClusterFlags } from './connection-options.ts';
+import { addClusterOptions, type ClusterFlags } from '../cli-runtime/connection-options.ts';
 
 /** Directives of the protocol that kubectl has for its plugins: whether names of files complete a word without offers. */
 const FILES = ':0';
@@ -124,7 +124,7 @@ async function inCluster(
   offers: (cluster: Cluster) => Promise<Offer[]>,
 ): Promise<readonly Offer[]> {
   try {
-    const { openCluster } = await import('../cluster/cluster.ts');
+    const { openCluster } = await import('../kube/cluster.ts');
     return await offers(await openCluster(flags));
   } catch {
     return [];

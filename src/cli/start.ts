@@ -1,11 +1,11 @@
 import { Command, CommanderError } from 'commander';
-import { VERSION, checkRuntime } from '../api/version.ts';
-import { EXIT } from './exit-codes.ts';
+import { VERSION, checkRuntime } from '../client/version.ts';
+import { EXIT } from '../cli-runtime/exit-codes.ts';
 import { commandFirst } from './command-first.ts';
 import { COMMANDS } from './commands.ts';
-import { isLocal, typeAs } from './invocation.ts';
-import { exitCodeOfError } from './exit-code-of.ts';
-import { print, printed } from './output/stdout.ts';
+import { isLocal, typeAs } from '../cli-runtime/invocation.ts';
+import { exitCodeOfError } from '../cli-runtime/exit-code-of.ts';
+import { print, printed } from '../cli-runtime/output/stdout.ts';
 
 const MANUAL = `
 Inside a Pod it uses the Pod's service account, elsewhere the kubeconfig that
@@ -34,7 +34,7 @@ function createProgram(typed: string): Command {
     .addHelpText('after', MANUAL)
     .hook('preAction', async (_, command) => {
       if (command.getOptionValue('output') !== 'yaml') return;
-      const { useYaml } = await import('./output/json.ts');
+      const { useYaml } = await import('../cli-runtime/output/json.ts');
       await useYaml();
       // The commands know one format for programs.
       command.setOptionValue('output', 'json');

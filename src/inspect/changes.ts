@@ -1,7 +1,7 @@
-import type { Clock } from '../base/clock.ts';
-import type { Entry } from '../formats/entry.ts';
-import { metadataOf } from '../formats/metadata.ts';
-import { isSameResizing } from '../formats/permits.ts';
+import type { Clock } from '../util/clock.ts';
+import type { Entry } from '../protocol/entry.ts';
+import { metadataOf } from '../protocol/metadata.ts';
+import { isSameResizing } from '../protocol/permits.ts';
 import type { Change, ChangeType } from './views.ts';
 import type { ElectionFacts, Facts, LockFacts, SessionFacts } from './facts.ts';
 import type { Listed } from './list.ts';

@@ -3,7 +3,7 @@ import {
   type ContendedLock,
   type HeldUp,
   type Participant,
-} from '../formats/deadlock.ts';
+} from '../protocol/deadlock.ts';
 import type { LockFacts, SessionFacts } from './facts.ts';
 import { namesOf, type Snapshot } from './snapshot.ts';
 

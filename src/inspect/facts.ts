@@ -4,23 +4,23 @@ import {
   publishedIn,
   resignRequest,
   transferTarget,
-} from '../formats/election-lease.ts';
-import { parseEntry } from '../formats/entry.ts';
-import { textOf, unlessThrown } from '../base/errors.ts';
+} from '../protocol/election-lease.ts';
+import { parseEntry } from '../protocol/entry.ts';
+import { textOf, unlessThrown } from '../util/errors.ts';
 import {
   CHALLENGE_ANNOTATION,
   CONTAINER_ANNOTATION,
   NAME_ANNOTATION,
   ROLE_LABEL,
   type Lease,
-} from '../formats/lease.ts';
-import { lastTerm } from '../formats/last-term.ts';
-import { HOLDER_PREFIX, QUEUE_PREFIX, parseRecord, type LockRecord } from '../formats/record.ts';
-import { isSchedule, parseSchedule, type ScheduleRecord } from '../formats/schedule.ts';
-import { isBlank, isSession, renewedAtServer, voidAttempts } from '../formats/session-lease.ts';
-import { PARTY_PREFIX, describeState, isState, parseState } from '../formats/state.ts';
-import { terraformLock } from '../formats/terraform-lock.ts';
-import { waitsOf } from '../formats/waits.ts';
+} from '../protocol/lease.ts';
+import { lastTerm } from '../protocol/last-term.ts';
+import { HOLDER_PREFIX, QUEUE_PREFIX, parseRecord, type LockRecord } from '../protocol/record.ts';
+import { isSchedule, parseSchedule, type ScheduleRecord } from '../protocol/schedule.ts';
+import { isBlank, isSession, renewedAtServer, voidAttempts } from '../protocol/session-lease.ts';
+import { PARTY_PREFIX, describeState, isState, parseState } from '../protocol/state.ts';
+import { terraformLock } from '../protocol/terraform-lock.ts';
+import { waitsOf } from '../protocol/waits.ts';
 import { SERVER_ROLE, serviceNames } from '../lock-server/server/service-names.ts';
 import type { LeaseNames } from './views.ts';
 

@@ -1,4 +1,4 @@
-import { leaseName } from '../formats/lease-name.ts';
+import { leaseName } from '../protocol/lease-name.ts';
 import type { Facts, SessionFacts } from './facts.ts';
 
 const ORDER: readonly Facts['kind'][] = [

@@ -1,8 +1,8 @@
-import type { Clock, Random } from '../base/clock.ts';
-import { CollectionWatch, type CollectionListener } from '../cluster/collection-watch.ts';
-import type { Requests } from '../cluster/transport.ts';
-import { collectionPath, collectLeases, listError, type ListScope } from '../lease/lease-list.ts';
-import { asLease } from '../lease/lease-shape.ts';
+import type { Clock, Random } from '../util/clock.ts';
+import { CollectionWatch, type CollectionListener } from '../kube/informer/collection-watch.ts';
+import type { Requests } from '../kube/transport/transport.ts';
+import { collectionPath, collectLeases, listError, type ListScope } from '../kube/lease/lease-list.ts';
+import { asLease } from '../kube/lease/lease-shape.ts';
 import { factsOf, type Facts } from './facts.ts';
 import { Snapshot } from './snapshot.ts';
 

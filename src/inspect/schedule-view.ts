@@ -1,6 +1,6 @@
-import { unlessThrown } from '../base/errors.ts';
-import { entryOf, isPaused, type LastRun, type RunEntry } from '../formats/schedule.ts';
-import { ticksOf } from '../formats/ticks.ts';
+import { unlessThrown } from '../util/errors.ts';
+import { entryOf, isPaused, type LastRun, type RunEntry } from '../protocol/schedule.ts';
+import { ticksOf } from '../protocol/ticks.ts';
 import type { ScheduleFacts } from './facts.ts';
 import type { Snapshot } from './snapshot.ts';
 

@@ -1,5 +1,5 @@
-import { FORMAT_VERSION, type Entry } from '../formats/entry.ts';
-import { ROLE_LABEL, microTime } from '../formats/lease.ts';
+import { FORMAT_VERSION, type Entry } from '../protocol/entry.ts';
+import { ROLE_LABEL, microTime } from '../protocol/lease.ts';
 import { factsOf, type LockFacts, type SessionFacts } from './facts.ts';
 import { Snapshot } from './snapshot.ts';
 import type { LockServer } from '../lock-server/client/lock-server.ts';

@@ -1,4 +1,4 @@
-import { leaseName } from '../formats/lease-name.ts';
+import { leaseName } from '../protocol/lease-name.ts';
 import { PARTITIONS } from '../lock-server/server/messages.ts';
 import { membersOf, serviceNames } from '../lock-server/server/service-names.ts';
 import type { Facts, ServerFacts } from './facts.ts';

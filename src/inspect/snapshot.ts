@@ -1,8 +1,8 @@
-import { byPriority, candidateOf, candidatesOf } from '../formats/candidates.ts';
-import type { Entry } from '../formats/entry.ts';
-import { isMember, metadataOf } from '../formats/metadata.ts';
-import { limitOf, weightOf } from '../formats/mode.ts';
-import { leaseName } from '../formats/lease-name.ts';
+import { byPriority, candidateOf, candidatesOf } from '../protocol/candidates.ts';
+import type { Entry } from '../protocol/entry.ts';
+import { isMember, metadataOf } from '../protocol/metadata.ts';
+import { limitOf, weightOf } from '../protocol/mode.ts';
+import { leaseName } from '../protocol/lease-name.ts';
 import type {
   ElectionFacts,
   Facts,

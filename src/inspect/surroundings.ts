@@ -1,7 +1,7 @@
 import type { CoreV1Event, V1Pod } from '@kubernetes/client-node';
-import type { Wire } from '../formats/wire.ts';
-import { isMissing } from '../cluster/outcome.ts';
-import type { Transport } from '../cluster/transport.ts';
+import type { Wire } from '../protocol/wire.ts';
+import { isMissing } from '../kube/outcome.ts';
+import type { Transport } from '../kube/transport/transport.ts';
 import type { SessionFacts } from './facts.ts';
 
 /**

@@ -1,4 +1,4 @@
-import type { Metadata } from '../formats/metadata.ts';
+import type { Metadata } from '../protocol/metadata.ts';
 import type { deadlocksIn } from './deadlocks.ts';
 import type { Facts } from './facts.ts';
 import type { Snapshot } from './snapshot.ts';

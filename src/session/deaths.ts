@@ -1,9 +1,9 @@
-import { inBackground, pause } from '../base/clock.ts';
-import type { Entry } from '../formats/entry.ts';
-import { CHALLENGE_ANNOTATION, type Lease } from '../formats/lease.ts';
-import { lockDelayOf } from '../formats/lock-delay.ts';
-import type { Parts } from '../base/parts.ts';
-import { ASKER, type LeaseApi } from '../lease/lease-api.ts';
+import { inBackground, pause } from '../util/clock.ts';
+import type { Entry } from '../protocol/entry.ts';
+import { CHALLENGE_ANNOTATION, type Lease } from '../protocol/lease.ts';
+import { lockDelayOf } from '../protocol/lock-delay.ts';
+import type { Parts } from '../util/parts.ts';
+import { ASKER, type LeaseApi } from '../kube/lease/lease-api.ts';
 import { WatchedSession } from './watched-session.ts';
 
 /** The most sessions that are remembered. The one that was used longest ago is forgotten first. */

@@ -1,4 +1,4 @@
-import type { Entry } from '../formats/entry.ts';
+import type { Entry } from '../protocol/entry.ts';
 import type { Deaths } from './deaths.ts';
 
 /** The sessions that one waiter, member or party has to follow, so that the death of their processes is noticed. */

@@ -1,14 +1,14 @@
-import { pause } from '../base/clock.ts';
-import type { Lease } from '../formats/lease.ts';
+import { pause } from '../util/clock.ts';
+import type { Lease } from '../protocol/lease.ts';
 import {
   heartbeat,
   isBlank,
   isSession,
   renewedAtServer,
   voidAttempts,
-} from '../formats/session-lease.ts';
-import type { Workshop } from '../lease/compare-and-swap.ts';
-import { foundBy } from '../cluster/status-error.ts';
+} from '../protocol/session-lease.ts';
+import type { Workshop } from '../kube/lease/compare-and-swap.ts';
+import { foundBy } from '../kube/status-error.ts';
 
 /** The state of a session after one read or a short observation. */
 export type SessionState =

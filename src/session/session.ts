@@ -1,19 +1,19 @@
-import { unlessAborted } from '../base/abort.ts';
-import type { Clock } from '../base/clock.ts';
-import { attemptId } from '../formats/entry.ts';
-import type { Observer } from '../base/events.ts';
+import { unlessAborted } from '../util/abort.ts';
+import type { Clock } from '../util/clock.ts';
+import { attemptId } from '../protocol/entry.ts';
+import type { Observer } from '../util/events.ts';
 import {
   CHALLENGE_ANNOTATION,
   HOLDER_PRINCIPAL_ANNOTATION,
   VOID_ANNOTATION,
   WAITS_ANNOTATION,
   type Lease,
-} from '../formats/lease.ts';
-import { MARGIN } from '../formats/validity.ts';
-import { formatWaits, type Wait } from '../formats/waits.ts';
-import type { LeaseApi } from '../lease/lease-api.ts';
+} from '../protocol/lease.ts';
+import { MARGIN } from '../protocol/validity.ts';
+import { formatWaits, type Wait } from '../protocol/waits.ts';
+import type { LeaseApi } from '../kube/lease/lease-api.ts';
 import { Tenure, type Loss, type TenureTimes } from './tenure.ts';
-import type { Announcer } from '../lease/announcer.ts';
+import type { Announcer } from '../kube/lease/announcer.ts';
 
 /** A session with this many void attempts takes no new ones, as every renewal lists them. */
 const MOST_VOID = 256;

@@ -1,20 +1,20 @@
-import { isAborted, unlessAborted } from '../base/abort.ts';
-import { SILENT, type Announcer } from '../lease/announcer.ts';
-import { inBackground, pause } from '../base/clock.ts';
-import type { Entry } from '../formats/entry.ts';
-import { closed, type LeaseholdError } from '../base/errors.ts';
-import { microTime, type Lease, type OwnerReference } from '../formats/lease.ts';
-import { randomHex, sessionPrefix } from '../formats/lease-name.ts';
-import type { Parts } from '../base/parts.ts';
-import type { Principal } from '../cluster/principal.ts';
-import { blanked, isBlank, newSessionLease } from '../formats/session-lease.ts';
-import type { Wait } from '../formats/waits.ts';
-import type { LeaseApi } from '../lease/lease-api.ts';
-import { LeaseView } from '../lease/lease-view.ts';
-import { isMissing, type Outcome } from '../cluster/outcome.ts';
-import { errorOf } from '../cluster/status-error.ts';
-import { compareAndSwap, type Pace } from '../lease/compare-and-swap.ts';
-import { OF_SESSION, Trouble } from '../lease/trouble.ts';
+import { isAborted, unlessAborted } from '../util/abort.ts';
+import { SILENT, type Announcer } from '../kube/lease/announcer.ts';
+import { inBackground, pause } from '../util/clock.ts';
+import type { Entry } from '../protocol/entry.ts';
+import { closed, type LeaseholdError } from '../util/errors.ts';
+import { microTime, type Lease, type OwnerReference } from '../protocol/lease.ts';
+import { randomHex, sessionPrefix } from '../protocol/lease-name.ts';
+import type { Parts } from '../util/parts.ts';
+import type { Principal } from '../kube/principal.ts';
+import { blanked, isBlank, newSessionLease } from '../protocol/session-lease.ts';
+import type { Wait } from '../protocol/waits.ts';
+import type { LeaseApi } from '../kube/lease/lease-api.ts';
+import { LeaseView } from '../kube/lease/lease-view.ts';
+import { isMissing, type Outcome } from '../kube/outcome.ts';
+import { errorOf } from '../kube/status-error.ts';
+import { compareAndSwap, type Pace } from '../kube/lease/compare-and-swap.ts';
+import { OF_SESSION, Trouble } from '../kube/lease/trouble.ts';
 import { Session, sessionTimes } from './session.ts';
 
 export interface SessionOptions {

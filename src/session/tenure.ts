@@ -1,8 +1,8 @@
-import { inBackground, type Clock } from '../base/clock.ts';
-import { microTime, type Lease } from '../formats/lease.ts';
-import { validUntil } from '../formats/validity.ts';
-import type { LeaseApi } from '../lease/lease-api.ts';
-import { isConflict, isMissing, type Failure, type LeaseOutcome } from '../cluster/outcome.ts';
+import { inBackground, type Clock } from '../util/clock.ts';
+import { microTime, type Lease } from '../protocol/lease.ts';
+import { validUntil } from '../protocol/validity.ts';
+import type { LeaseApi } from '../kube/lease/lease-api.ts';
+import { isConflict, isMissing, type Failure, type LeaseOutcome } from '../kube/outcome.ts';
 
 export interface TenureTimes {
   /** How long the Lease may go without a renewal before others may revoke or take it: milliseconds. */

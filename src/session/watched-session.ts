@@ -1,8 +1,8 @@
-import { pause } from '../base/clock.ts';
-import type { Entry } from '../formats/entry.ts';
-import { microTime, type Lease } from '../formats/lease.ts';
-import { lockDelayOf } from '../formats/lock-delay.ts';
-import type { Parts } from '../base/parts.ts';
+import { pause } from '../util/clock.ts';
+import type { Entry } from '../protocol/entry.ts';
+import { microTime, type Lease } from '../protocol/lease.ts';
+import { lockDelayOf } from '../protocol/lock-delay.ts';
+import type { Parts } from '../util/parts.ts';
 import {
   blanked,
   heartbeat,
@@ -10,11 +10,11 @@ import {
   isSession,
   renewedAtServer,
   voidAttempts,
-} from '../formats/session-lease.ts';
-import { Sighting } from '../base/sighting.ts';
-import { REVOKER, type LeaseApi } from '../lease/lease-api.ts';
-import { LeaseView } from '../lease/lease-view.ts';
-import { isMissing } from '../cluster/outcome.ts';
+} from '../protocol/session-lease.ts';
+import { Sighting } from '../util/sighting.ts';
+import { REVOKER, type LeaseApi } from '../kube/lease/lease-api.ts';
+import { LeaseView } from '../kube/lease/lease-view.ts';
+import { isMissing } from '../kube/outcome.ts';
 
 /** By turn, how much longer than its ttl a session may go without a renewal before it is revoked. */
 const STAGGER_MS = 150;

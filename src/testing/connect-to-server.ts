@@ -1,10 +1,10 @@
-import { connectTo } from '../api/connect.ts';
-import type { Leasehold } from '../api/leasehold.ts';
-import type { ConnectOptions } from '../api/options.ts';
-import type { Cluster } from '../cluster/cluster.ts';
-import { systemClock } from '../cluster/system-clock.ts';
-import type { ClusterAccess } from '../cluster/sockets.ts';
-import { Transport } from '../cluster/transport.ts';
+import { connectTo } from '../client/connect.ts';
+import type { Leasehold } from '../client/leasehold.ts';
+import type { ConnectOptions } from '../client/options.ts';
+import type { Cluster } from '../kube/cluster.ts';
+import { systemClock } from '../kube/system-clock.ts';
+import type { ClusterAccess } from '../kube/transport/sockets.ts';
+import { Transport } from '../kube/transport/transport.ts';
 import type { ApiServer } from './api-server/api-server.ts';
 
 /**

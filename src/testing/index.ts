@@ -17,4 +17,4 @@ export type {
   WatchSink,
 } from './api-server/api-request.ts';
 export type { UserInfo } from './api-server/tokens.ts';
-export type { Clock, Random } from '../base/clock.ts';
+export type { Clock, Random } from '../util/clock.ts';

@@ -1,5 +1,5 @@
-import { textOf } from '../base/errors.ts';
-import type { Leasehold } from '../api/leasehold.ts';
+import { textOf } from '../util/errors.ts';
+import type { Leasehold } from '../client/leasehold.ts';
 import { membersOf, serviceOfMembers } from '../lock-server/server/service-names.ts';
 import { tlsNetwork } from '../lock-server/server/tls-network.ts';
 import type { ApiServer } from './api-server/api-server.ts';

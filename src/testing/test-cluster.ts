@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto';
-import { milliseconds, type Duration } from '../base/duration.ts';
-import type { Entry } from '../formats/entry.ts';
-import type { Lease } from '../formats/lease.ts';
-import { leaseName, sessionPrefix } from '../formats/lease-name.ts';
-import { parseRecord, type LockRecord } from '../formats/record.ts';
+import { milliseconds, type Duration } from '../util/duration.ts';
+import type { Entry } from '../protocol/entry.ts';
+import type { Lease } from '../protocol/lease.ts';
+import { leaseName, sessionPrefix } from '../protocol/lease-name.ts';
+import { parseRecord, type LockRecord } from '../protocol/record.ts';
 import type { Host as ServingHost } from '../lock-server/server/partition-host.ts';
 import { serviceNames } from '../lock-server/server/service-names.ts';
 import { partitionOf } from '../lock-server/server/messages.ts';

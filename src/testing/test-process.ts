@@ -1,8 +1,8 @@
-import { ttlSeconds, type Duration } from '../base/duration.ts';
-import { textOf } from '../base/errors.ts';
-import type { LeaseholdEvent, Observer } from '../base/events.ts';
-import { Leasehold } from '../api/leasehold.ts';
-import { fanOut } from '../api/observers.ts';
+import { ttlSeconds, type Duration } from '../util/duration.ts';
+import { textOf } from '../util/errors.ts';
+import type { LeaseholdEvent, Observer } from '../util/events.ts';
+import { Leasehold } from '../client/leasehold.ts';
+import { fanOut } from '../client/observers.ts';
 import type { ApiHandler } from './api-server/handler.ts';
 import type { DirectNetwork } from './virtual/direct-network.ts';
 import { DirectRequests } from './virtual/direct-requests.ts';

@@ -1,6 +1,6 @@
-import { eventually } from '../cli/program.ts';
+import { eventually } from '../../harness/process/program.ts';
 import type { Cluster } from './cluster.ts';
-import { Driver, type Api } from './driver.ts';
+import { Driver, type Api } from '../../harness/clients/driver.ts';
 import { FaultProxy, proxyVariables } from './proxy.ts';
 
 /** A driver, and the controls that a scenario has over what is behind its client. */

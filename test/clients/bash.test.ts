@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { isAlive, Program } from '../cli/program.ts';
+import { isAlive, Program } from '../../harness/process/program.ts';
 import { Cluster, SHORT_TTL, untilWaitedFor, type Sidecar } from './cluster.ts';
 import { FaultProxy, proxyVariables } from './proxy.ts';
 

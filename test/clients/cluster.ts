@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Leasehold, Lock } from '../../src/index.ts';
 import { ApiServer, connectToServer } from '../../src/testing/index.ts';
-import { eventually, Program } from '../cli/program.ts';
+import { eventually, Program } from '../../harness/process/program.ts';
 
 /** For tests that wait until a session expires. */
 export const SHORT_TTL = '10s';

@@ -1,10 +1,10 @@
 /** Failures of the network, of the sidecar and of the program. A fake has none of these. */
 import { beforeAll, describe, expect, it } from 'vitest';
-import { eventually } from '../cli/program.ts';
-import { onlyIf } from '../conditions.ts';
+import { eventually } from '../../harness/process/program.ts';
+import { onlyIf } from '../support/conditions.ts';
 import { startReal } from './backend.ts';
 import { Cluster, SHORT_TTL, untilWaitedFor, type Sidecar } from './cluster.ts';
-import { APIS, fenceOf, unique } from './driver.ts';
+import { APIS, fenceOf, unique } from '../../harness/clients/driver.ts';
 
 /** A wait that a busy machine does not exhaust. */
 const wait = 200_000;

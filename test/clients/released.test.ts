@@ -8,10 +8,10 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { Program } from '../cli/program.ts';
+import { Program } from '../../harness/process/program.ts';
 import { Cluster, untilWaitedFor, type Sidecar } from './cluster.ts';
-import { unique } from './driver.ts';
-import { selectedLanguages, type Language } from './languages.ts';
+import { unique } from '../../harness/clients/driver.ts';
+import { selectedLanguages, type Language } from '../../harness/clients/languages.ts';
 import { FaultProxy } from './proxy.ts';
 
 const run = promisify(execFile);

@@ -2,10 +2,10 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
-import { textOf } from '../../src/base/errors.ts';
-import { DIST, buildIfChanged } from '../built.ts';
+import { textOf } from '../../src/util/errors.ts';
+import { DIST, buildIfChanged } from '../support/built.ts';
 import { Cluster } from './cluster.ts';
-import { runScript, selectedLanguages, type Language } from './languages.ts';
+import { runScript, selectedLanguages, type Language } from '../../harness/clients/languages.ts';
 
 if (process.argv.length > 2) process.env.LEASEHOLD_CLIENTS = process.argv.slice(2).join(',');
 const languages = selectedLanguages();

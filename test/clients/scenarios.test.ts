@@ -1,11 +1,11 @@
 /** Every scenario runs against each real client and against its fake, so a fake cannot be kinder than the sidecar. */
 import { beforeAll, describe, expect, it } from 'vitest';
-import { eventually } from '../cli/program.ts';
-import { onlyIf } from '../conditions.ts';
-import { LARGE_VERSION } from '../large-version.ts';
+import { eventually } from '../../harness/process/program.ts';
+import { onlyIf } from '../support/conditions.ts';
+import { LARGE_VERSION } from '../../harness/cluster/large-version.ts';
 import { startFake, startReal, type Backend } from './backend.ts';
 import { Cluster, type Sidecar } from './cluster.ts';
-import { APIS, fenceOf, unique, type Arguments, type Driver, type Response } from './driver.ts';
+import { APIS, fenceOf, unique, type Arguments, type Driver, type Response } from '../../harness/clients/driver.ts';
 
 /** Durations that a busy machine does not exhaust. */
 const [wait, hold] = [200_000, 200_000];

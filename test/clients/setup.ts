@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { buildDriver, selectedLanguages } from './languages.ts';
+import { buildDriver, selectedLanguages } from '../../harness/clients/languages.ts';
 
 /**
  * For vitest's `globalSetup`: builds the drivers. If `LEASEHOLD_DRIVERS` names a directory, the drivers are kept there,

@@ -7,7 +7,7 @@ export default defineConfig({
   test: {
     include: ['test/clients/*.test.ts'],
     globalSetup: ['test/clients/setup.ts'],
-    setupFiles: ['test/cli/ending.ts'],
+    setupFiles: ['test/support/ending.ts'],
     experimental: { viteModuleRunner: false, nodeLoader: false },
     // The tests mostly wait for locks to expire, so many run at once.
     maxWorkers: 2,

@@ -2,13 +2,13 @@ import { globSync, readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
-import { eventually } from '../cli/program.ts';
-import { installOperator } from './operator.ts';
-import { lineOf, type Line } from './story.ts';
+import { eventually } from '../../harness/process/program.ts';
+import { installOperator } from '../../harness/pods/operator.ts';
+import { lineOf, type Line } from '../../harness/pods/story.ts';
 import { holderAndWaiter } from './succession.ts';
-import { surroundings } from './surroundings.ts';
+import { surroundings } from '../../harness/pods/surroundings.ts';
 import { useWorld } from './use-world.ts';
-import type { World } from './world.ts';
+import type { World } from '../../harness/pods/world.ts';
 
 const ttlMilliseconds = 15_000;
 const { node } = await surroundings();
@@ -19,7 +19,7 @@ afterEach(() => {
   for (const pid of node?.kubelet ?? []) process.kill(pid, 'SIGCONT');
 });
 
-test.skipIf(!node)('a Pod that is gone but lives on keeps its lock for the ttl', async () => {
+test('a Pod that is gone but lives on keeps its lock for the ttl', async () => {
   await installOperator(world());
   const { holder, waiter } = await holderAndWaiter(world());
   const first = await world().pod(holder.pod);

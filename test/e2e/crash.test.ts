@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { isBlank } from '../../src/formats/session-lease.ts';
-import { installOperator, leadingOperator, revocations } from './operator.ts';
+import { isBlank } from '../../src/protocol/session-lease.ts';
+import { installOperator, leadingOperator, revocations } from '../../harness/pods/operator.ts';
 import { LONG_TTL, expectNoTtl, holderAndWaiter, nextHolder } from './succession.ts';
 import { useWorld } from './use-world.ts';
 

@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { chart } from '../chart/helm.ts';
-import { eventually } from '../cli/program.ts';
-import { PACKAGES, findReleased } from '../compatibility/builds.ts';
-import { helm, leadingOperator, ownValues, revocations } from './operator.ts';
-import type { Line } from './story.ts';
+import { chart } from '../../harness/helm/helm.ts';
+import { eventually } from '../../harness/process/program.ts';
+import { PACKAGES, findReleased } from '../release/compatibility/builds.ts';
+import { helm, leadingOperator, ownValues, revocations } from '../../harness/pods/operator.ts';
+import type { Line } from '../../harness/pods/story.ts';
 import { LONG_TTL, expectNoTtl } from './succession.ts';
 import { useWorld } from './use-world.ts';
 

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { Program, eventually } from '../cli/program.ts';
-import { installOperator } from './operator.ts';
-import { SERVERS, beginOrders, longestWait, serverPods } from './orders.ts';
-import { rollOut } from './rollout.ts';
-import type { Line } from './story.ts';
+import { Program, eventually } from '../../harness/process/program.ts';
+import { installOperator } from '../../harness/pods/operator.ts';
+import { SERVERS, beginOrders, longestWait, serverPods } from '../../harness/pods/orders.ts';
+import { rollOut } from '../../harness/pods/rollout.ts';
+import type { Line } from '../../harness/pods/story.ts';
 import { expectApart } from './succession.ts';
 import { useWorld } from './use-world.ts';
 

@@ -2,10 +2,10 @@ import { mkdtempDisposable } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
-import { eventually } from '../cli/program.ts';
-import { runCommand } from '../cluster/node/command.ts';
-import { helm, helmPath } from './operator.ts';
-import { deployExample, suggestCommands } from './quickstart.ts';
+import { eventually } from '../../harness/process/program.ts';
+import { runCommand } from '../../harness/node/command.ts';
+import { helm, helmPath } from '../../harness/pods/operator.ts';
+import { deployExample, suggestCommands } from '../../harness/pods/quickstart.ts';
 import { useWorld } from './use-world.ts';
 
 const world = useWorld();

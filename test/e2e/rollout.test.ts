@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { eventually } from '../cli/program.ts';
-import { rollOut } from './rollout.ts';
+import { eventually } from '../../harness/process/program.ts';
+import { rollOut } from '../../harness/pods/rollout.ts';
 import { expectApart, turnsIn } from './succession.ts';
 import { useWorld } from './use-world.ts';
 

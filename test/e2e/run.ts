@@ -8,14 +8,14 @@ import { once } from 'node:events';
 import { mkdtemp, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { findKubectl } from '../cluster/binaries.ts';
-import { ClusterProcessError, ClusterUnavailableError } from '../cluster/errors.ts';
-import { type Builder, dockerBuilder, findDaemonlessBuilder } from '../cluster/image/builder.ts';
-import { buildClientsImage, buildProjectImage } from '../cluster/image/project.ts';
-import { ensureCluster, loadImage, requireTools } from '../cluster/kind/kind.ts';
-import { startNode } from '../cluster/node/node.ts';
-import { findHostPrograms } from '../cluster/node/packages.ts';
-import { type Surroundings, surroundingsVariable } from './surroundings.ts';
+import { findKubectl } from '../../harness/cluster/binaries.ts';
+import { ClusterProcessError, ClusterUnavailableError } from '../../harness/cluster/errors.ts';
+import { type Builder, dockerBuilder, findDaemonlessBuilder } from '../../harness/image/builder.ts';
+import { buildClientsImage, buildProjectImage } from '../../harness/image/project.ts';
+import { ensureCluster, loadImage, requireTools } from '../../harness/kind/kind.ts';
+import { startNode } from '../../harness/node/node.ts';
+import { findHostPrograms } from '../../harness/node/packages.ts';
+import { type Surroundings, surroundingsVariable } from '../../harness/pods/surroundings.ts';
 
 const KIND_FLAG = '--kind';
 const args = process.argv.slice(2);
@@ -90,8 +90,10 @@ async function buildImage(builder: Builder, directory: string): Promise<string> 
 }
 
 /** Runs the suite; resolves with its exit code. */
-async function runSuite(path: string): Promise<number> {
+async function runSuite(path: string, hasLocalNode: boolean): Promise<number> {
   const vitestArgs = args.filter((arg) => arg !== KIND_FLAG);
+  // That test freezes the kubelet.
+  if (!hasLocalNode) vitestArgs.push('--exclude', '**/alive.test.ts');
   const vitest = spawn('vitest', ['run', '--project', 'e2e', ...vitestArgs], {
     stdio: 'inherit',
     env: { ...process.env, [surroundingsVariable]: path },
@@ -108,7 +110,7 @@ async function main(directory: string): Promise<void> {
     : { ...(await start(directory, ends)), kubectl: await findKubectl() };
   const path = join(directory, 'surroundings.json');
   await writeFile(path, JSON.stringify(surroundings));
-  process.exitCode = interrupted.aborted ? 1 : await runSuite(path);
+  process.exitCode = interrupted.aborted ? 1 : await runSuite(path, surroundings.node !== undefined);
 }
 
 const directory = await mkdtemp(join(tmpdir(), 'leasehold-e2e-'));

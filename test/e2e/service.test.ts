@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { eventually } from '../cli/program.ts';
-import { installOperator } from './operator.ts';
-import { rollOut } from './rollout.ts';
+import { eventually } from '../../harness/process/program.ts';
+import { installOperator } from '../../harness/pods/operator.ts';
+import { rollOut } from '../../harness/pods/rollout.ts';
 import { useWorld } from './use-world.ts';
 
 const world = useWorld();

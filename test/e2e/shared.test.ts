@@ -2,12 +2,15 @@ import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { load } from 'js-yaml';
 import { expect, test } from 'vitest';
-import { LANGUAGES } from '../clients/languages.ts';
-import { installOperator } from './operator.ts';
-import { rollOut } from './rollout.ts';
+import { LANGUAGES } from '../../harness/clients/languages.ts';
+import { installOperator } from '../../harness/pods/operator.ts';
+import { rollOut } from '../../harness/pods/rollout.ts';
+import { surroundings } from '../../harness/pods/surroundings.ts';
+import { onlyIf } from '../support/conditions.ts';
 import { expectApart, turnsIn } from './succession.ts';
 import { useWorld } from './use-world.ts';
 
+const { clients } = await surroundings();
 const root = join(import.meta.dirname, '../..');
 
 const world = useWorld();
@@ -113,15 +116,12 @@ test('Python programs with sidecars share a lock with Node, through a rolling up
   await expectNoOverlap();
 });
 
-test('Python, Go, Java and Node share one lock and one job through a rolling update', async (context) => {
-  const { story, surroundings } = world();
-  context.skip(
-    surroundings.clients === undefined,
-    'only the local node has the image with the drivers',
-  );
+// Only the local node has the image with the drivers.
+onlyIf(clients !== undefined).test('Python, Go, Java and Node share one lock and one job through a rolling update', async () => {
+  const { story } = world();
   for (const language of LANGUAGES) {
     await deploy(language, 1, {
-      image: surroundings.clients,
+      image: clients,
       command: [`/drivers/${language}/driver`, 'share'],
     });
   }

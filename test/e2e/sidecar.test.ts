@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { load } from 'js-yaml';
 import { expect, test } from 'vitest';
-import { applicationRules } from '../cluster/application.ts';
+import { applicationRules } from '../../harness/cluster/application.ts';
 import { useWorld } from './use-world.ts';
 
 const example = join(import.meta.dirname, '../../examples/sidecar');

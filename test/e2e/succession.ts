@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
-import type { Line } from './story.ts';
-import type { World } from './world.ts';
+import type { Line } from '../../harness/pods/story.ts';
+import type { World } from '../../harness/pods/world.ts';
 
 /** So long that on a slow machine, too, what passes a lock on comes before it. */
 export const LONG_TTL = { TTL: '120s' };

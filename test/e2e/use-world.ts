@@ -1,5 +1,5 @@
 import { afterEach, beforeEach } from 'vitest';
-import { World } from './world.ts';
+import { World } from '../../harness/pods/world.ts';
 
 /** A world of its own for each test of a file. */
 export function useWorld(): () => World {

@@ -2,11 +2,11 @@ import { spawnSync } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { freePort } from '../../../test/cluster/ports.ts';
-import { SupervisedProcess } from '../../../test/cluster/process.ts';
+import { freePort } from '../../../harness/process/ports.ts';
+import { SupervisedProcess } from '../../../harness/process/process.ts';
 import type { Contest, Player, Span, What } from '../../player.ts';
-import { PeerServer, peerDirectory } from '../peer-server.ts';
-import { checkPeers } from '../programs.ts';
+import { PeerServer, peerDirectory } from '../../../harness/databases/peer-server.ts';
+import { checkPeers } from '../../../harness/databases/programs.ts';
 
 interface Answer {
   readonly id: number;

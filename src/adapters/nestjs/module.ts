@@ -6,7 +6,7 @@ import {
   type ModuleMetadata,
 } from '@nestjs/common';
 import { ModulesContainer } from '@nestjs/core';
-import { limitOf } from '../../base/duration.ts';
+import { limitOf } from '../../util/duration.ts';
 import {
   connect,
   Leasehold,

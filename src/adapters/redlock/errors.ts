@@ -1,4 +1,4 @@
-import type { Leasehold } from '../../api/leasehold.ts';
+import type { Leasehold } from '../../client/leasehold.ts';
 
 /** What became of one try. There is one client, so `membershipSize` and `quorumSize` are 1. */
 export interface ExecutionStats {

@@ -1,6 +1,6 @@
-import { reasonOf } from '../../base/abort.ts';
-import type { Clock } from '../../base/clock.ts';
-import type { HeldAll } from '../../lock/held-all.ts';
+import { reasonOf } from '../../util/abort.ts';
+import type { Clock } from '../../util/clock.ts';
+import type { HeldAll } from '../../primitives/lock/held-all.ts';
 import type { ExecutionStats } from './errors.ts';
 import type { ExecutionResult, Redlock } from './redlock.ts';
 import type { Settings } from './settings.ts';

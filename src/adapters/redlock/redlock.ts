@@ -1,11 +1,11 @@
 import { randomBytes } from 'node:crypto';
 import { EventEmitter } from 'node:events';
-import type { Leasehold } from '../../api/leasehold.ts';
-import { isError, isLeaseholdError } from '../../base/errors.ts';
-import { resultOf, type Ended } from '../../base/work-result.ts';
-import type { HeldAll } from '../../lock/held-all.ts';
-import type { LockAll } from '../../lock/lock-all.ts';
-import { inside } from '../../lock/run-inside.ts';
+import type { Leasehold } from '../../client/leasehold.ts';
+import { isError, isLeaseholdError } from '../../util/errors.ts';
+import { resultOf, type Ended } from '../../util/work-result.ts';
+import type { HeldAll } from '../../primitives/lock/held-all.ts';
+import type { LockAll } from '../../primitives/lock/lock-all.ts';
+import { inside } from '../../primitives/lock/run-inside.ts';
 import { ExecutionError, ResourceLockedError, type ExecutionStats } from './errors.ts';
 import { Holding, holdings, Lock } from './lock.ts';
 import { longestWait, settingsOf, type Settings } from './settings.ts';

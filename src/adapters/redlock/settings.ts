@@ -1,4 +1,4 @@
-import { LONGEST_MS } from '../../base/duration.ts';
+import { LONGEST_MS } from '../../util/duration.ts';
 
 /** The settings of redlock. Each call can have its own. */
 export interface Settings {

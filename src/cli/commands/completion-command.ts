@@ -1,6 +1,6 @@
 import { Argument, type Command } from 'commander';
-import { plainExitCodesHelp } from '../exit-codes.ts';
-import { print } from '../output/stdout.ts';
+import { plainExitCodesHelp } from '../../cli-runtime/exit-codes.ts';
+import { print } from '../../cli-runtime/output/stdout.ts';
 
 /**
  * Each script asks `leasehold __complete WORDS...`, whose answer has the format that kubectl expects of its plugins: of

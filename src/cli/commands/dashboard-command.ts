@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
-import { addClusterOptions } from '../connection-options.ts';
-import type { DashboardFlags } from '../dashboard/run-dashboard.ts';
-import { plainExitCodesHelp } from '../exit-codes.ts';
-import { SignalHandling } from '../signal-receiver.ts';
+import { addClusterOptions } from '../../cli-runtime/connection-options.ts';
+import type { DashboardFlags } from '../../dashboard/server/run-dashboard.ts';
+import { plainExitCodesHelp } from '../../cli-runtime/exit-codes.ts';
+import { SignalHandling } from '../../cli-runtime/signal-receiver.ts';
 
 const MANUAL = `
 Shows in the browser what needs attention and how to mend it, and all locks,
@@ -44,7 +44,7 @@ export function addDashboardCommand(program: Command): void {
     .addHelpText('after', MANUAL + EXIT_CODES)
     .action(async (flags: DashboardFlags) => {
       const signals = new SignalHandling();
-      const { runDashboard } = await import('../dashboard/run-dashboard.ts');
+      const { runDashboard } = await import('../../dashboard/server/run-dashboard.ts');
       process.exitCode = await runDashboard(flags, signals);
     });
 }

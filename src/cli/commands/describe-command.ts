@@ -1,7 +1,7 @@
 import { Option, type Command } from 'commander';
-import { addClusterOptions } from '../connection-options.ts';
-import { plainExitCodesHelp } from '../exit-codes.ts';
-import type { DescribeFlags } from '../locks/run-describe.ts';
+import { addClusterOptions } from '../../cli-runtime/connection-options.ts';
+import { plainExitCodesHelp } from '../../cli-runtime/exit-codes.ts';
+import type { DescribeFlags } from '../../admin/commands/run-describe.ts';
 
 const MANUAL = `
 Shows everything that the Leases say about one lock, election, schedule or
@@ -45,7 +45,7 @@ export function addDescribeCommand(program: Command): void {
   addClusterOptions(command)
     .addHelpText('after', MANUAL + EXIT_CODES)
     .action(async (name: string, flags: DescribeFlags) => {
-      const { describe } = await import('../locks/run-describe.ts');
+      const { describe } = await import('../../admin/commands/run-describe.ts');
       process.exitCode = await describe(name, flags);
     });
 }

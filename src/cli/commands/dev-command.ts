@@ -2,15 +2,15 @@ import { chmod, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import type { Command } from 'commander';
-import { textOf } from '../../base/errors.ts';
+import { textOf } from '../../util/errors.ts';
 import { parseInitialVersion } from '../../testing/api-server/initial-version.ts';
-import { Failure } from '../exit-code-of.ts';
-import { EXIT } from '../exit-codes.ts';
-import { toType } from '../invocation.ts';
-import { setInvocation } from '../output/command-line.ts';
-import { print } from '../output/stdout.ts';
-import { portOf } from '../port-of.ts';
-import { say } from '../stderr.ts';
+import { Failure } from '../../cli-runtime/exit-code-of.ts';
+import { EXIT } from '../../cli-runtime/exit-codes.ts';
+import { toType } from '../../cli-runtime/invocation.ts';
+import { setInvocation } from '../../cli-runtime/output/command-line.ts';
+import { print } from '../../cli-runtime/output/stdout.ts';
+import { portOf } from '../../cli-runtime/port-of.ts';
+import { say } from '../../cli-runtime/stderr.ts';
 
 interface DevFlags {
   readonly port?: string;
@@ -91,7 +91,7 @@ function loadServer() {
     import('../../testing/index.ts'),
     import('../../testing/api-server/state-file.ts'),
     import('../../testing/connect-to-server.ts'),
-    import('../dashboard/serve-dashboard.ts'),
+    import('../../dashboard/server/serve-dashboard.ts'),
   ]);
 }
 

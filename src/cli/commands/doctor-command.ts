@@ -1,7 +1,7 @@
 import { Option, type Command } from 'commander';
-import { addClusterOptions } from '../connection-options.ts';
-import type { DoctorFlags } from '../doctor/diagnose.ts';
-import { plainExitCodesHelp } from '../exit-codes.ts';
+import { addClusterOptions } from '../../cli-runtime/connection-options.ts';
+import type { DoctorFlags } from '../../admin/doctor/diagnose.ts';
+import { plainExitCodesHelp } from '../../cli-runtime/exit-codes.ts';
 
 const MANUAL = `
 Checks everything from where it runs. So run it where the application runs, too:
@@ -54,7 +54,7 @@ export function addDoctorCommand(program: Command): void {
   addClusterOptions(command)
     .addHelpText('after', MANUAL + EXIT_CODES)
     .action(async (flags: DoctorFlags) => {
-      const { runDoctor } = await import('../doctor/diagnose.ts');
+      const { runDoctor } = await import('../../admin/doctor/diagnose.ts');
       process.exitCode = await runDoctor(flags);
     });
 }

@@ -1,14 +1,14 @@
 import type { Command } from 'commander';
-import { untilOver } from '../../base/abort.ts';
-import { milliseconds, ttlSeconds } from '../../base/duration.ts';
-import { isLeaseholdError, invalid } from '../../base/errors.ts';
+import { untilOver } from '../../util/abort.ts';
+import { milliseconds, ttlSeconds } from '../../util/duration.ts';
+import { isLeaseholdError, invalid } from '../../util/errors.ts';
 import type { Leadership, Leasehold } from '../../index.ts';
-import { addConnectionOptions, open, type ConnectionFlags } from '../connection-options.ts';
-import { exitCodeOfSignal, exitCodesHelp } from '../exit-codes.ts';
-import { Guard } from '../command-guard.ts';
-import type { ElectionTimes, LeaderServer } from '../leader-server.ts';
-import { SignalHandling } from '../signal-receiver.ts';
-import { say } from '../stderr.ts';
+import { addConnectionOptions, open, type ConnectionFlags } from '../../cli-runtime/connection-options.ts';
+import { exitCodeOfSignal, exitCodesHelp } from '../../cli-runtime/exit-codes.ts';
+import { Guard } from '../../supervisor/watchdog/command-guard.ts';
+import type { ElectionTimes, LeaderServer } from '../../sidecar/leader-server.ts';
+import { SignalHandling } from '../../cli-runtime/signal-receiver.ts';
+import { say } from '../../cli-runtime/stderr.ts';
 
 interface ElectFlags extends ConnectionFlags {
   readonly leaseDuration: string;
@@ -165,8 +165,8 @@ async function startServer(
   scope: string,
 ): Promise<LeaderServer> {
   const [{ LeaderServer, clockMargin, httpAddress }, { PodGate }] = await Promise.all([
-    import('../leader-server.ts'),
-    import('../pod-gate.ts'),
+    import('../../sidecar/leader-server.ts'),
+    import('../../sidecar/pod-gate.ts'),
   ]);
   const address = httpAddress(http);
   const server = new LeaderServer(times);

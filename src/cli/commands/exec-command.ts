@@ -1,23 +1,23 @@
 import { basename } from 'node:path';
 import { isatty } from 'node:tty';
 import { InvalidArgumentError, Option, type Command } from 'commander';
-import { untilOver } from '../../base/abort.ts';
-import { milliseconds, ttlSeconds } from '../../base/duration.ts';
-import { lockDelaySeconds } from '../../formats/lock-delay.ts';
-import { formatMetadata } from '../../formats/metadata.ts';
-import { MARGIN } from '../../formats/validity.ts';
+import { untilOver } from '../../util/abort.ts';
+import { milliseconds, ttlSeconds } from '../../util/duration.ts';
+import { lockDelaySeconds } from '../../protocol/lock-delay.ts';
+import { formatMetadata } from '../../protocol/metadata.ts';
+import { MARGIN } from '../../protocol/validity.ts';
 import type { Held, Leasehold, LeaseholdEvent, Metadata } from '../../index.ts';
 import {
   addConnectionOptions,
   open,
   warnings,
   type ConnectionFlags,
-} from '../connection-options.ts';
-import { EXIT, exitCodesHelp } from '../exit-codes.ts';
-import { Guard } from '../command-guard.ts';
-import { reasonOf } from '../exit-code-of.ts';
-import { SignalHandling } from '../signal-receiver.ts';
-import { say } from '../stderr.ts';
+} from '../../cli-runtime/connection-options.ts';
+import { EXIT, exitCodesHelp } from '../../cli-runtime/exit-codes.ts';
+import { Guard } from '../../supervisor/watchdog/command-guard.ts';
+import { reasonOf } from '../../cli-runtime/exit-code-of.ts';
+import { SignalHandling } from '../../cli-runtime/signal-receiver.ts';
+import { say } from '../../cli-runtime/stderr.ts';
 
 interface ExecFlags extends ConnectionFlags {
   readonly timeout?: string;
@@ -128,7 +128,7 @@ async function execute(
     const leasehold = await untilOver(open(flags, options), signals.waiting);
     try {
       if (name.includes('.server.')) {
-        const { refusePartIn } = await import('../lock-server/refuse-part.ts');
+        const { refusePartIn } = await import('../../admin/commands/reject-partition.ts');
         await refusePartIn(flags, name);
       }
       const metadata = withProgram(command, flags.metadata);

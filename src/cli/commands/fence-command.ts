@@ -1,7 +1,7 @@
 import { Argument, type Command } from 'commander';
-import { invalid } from '../../base/errors.ts';
-import type { FencedTable } from '../output/fence/sql.ts';
-import { print } from '../output/stdout.ts';
+import { invalid } from '../../util/errors.ts';
+import type { FencedTable } from '../fence/sql.ts';
+import { print } from '../../cli-runtime/output/stdout.ts';
 
 interface FenceFlags {
   readonly table?: string;
@@ -84,16 +84,16 @@ async function run(database: (typeof DATABASES)[number], flags: FenceFlags): Pro
   const fenced = fencedTable(flags);
   if (database === 'redis') {
     if (fenced) throw invalid('Redis has no tables: omit --table');
-    const { REDIS_FENCE } = await import('../output/fence/redis.ts');
+    const { REDIS_FENCE } = await import('../fence/redis.ts');
     await print(REDIS_FENCE);
   } else if (database === 'mysql') {
     if (fenced && fenced.path.length > 1) {
       throw invalid('--table is a name without its database: name that to the mysql client');
     }
-    const { mysqlFence } = await import('../output/fence/mysql.ts');
+    const { mysqlFence } = await import('../fence/mysql.ts');
     await print(mysqlFence(fenced));
   } else {
-    const { postgresFence } = await import('../output/fence/postgres.ts');
+    const { postgresFence } = await import('../fence/postgres.ts');
     await print(postgresFence(fenced));
   }
 }

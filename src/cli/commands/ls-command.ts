@@ -1,7 +1,7 @@
 import { Option, type Command } from 'commander';
-import { addClusterOptions } from '../connection-options.ts';
-import { plainExitCodesHelp } from '../exit-codes.ts';
-import type { ListFlags } from '../locks/with-locks.ts';
+import { addClusterOptions } from '../../cli-runtime/connection-options.ts';
+import { plainExitCodesHelp } from '../../cli-runtime/exit-codes.ts';
+import type { ListFlags } from '../../admin/commands/with-locks.ts';
 
 const KINDS = ['lock', 'election', 'session', 'schedule', 'state', 'server', 'all'];
 
@@ -82,7 +82,7 @@ export function addLsCommand(program: Command): void {
   addClusterOptions(command)
     .addHelpText('after', MANUAL + plainExitCodesHelp([]))
     .action(async (flags: ListFlags) => {
-      const { list } = await import('../locks/run-ls.ts');
+      const { list } = await import('../../admin/commands/run-ls.ts');
       process.exitCode = await list(flags);
     });
 }

@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
-import { invalid } from '../../base/errors.ts';
-import { addKubeconfigOptions, repeated } from '../connection-options.ts';
-import { plainExitCodesHelp } from '../exit-codes.ts';
-import { portOf } from '../port-of.ts';
-import { SignalHandling } from '../signal-receiver.ts';
+import { invalid } from '../../util/errors.ts';
+import { addKubeconfigOptions, repeated } from '../../cli-runtime/connection-options.ts';
+import { plainExitCodesHelp } from '../../cli-runtime/exit-codes.ts';
+import { portOf } from '../../cli-runtime/port-of.ts';
+import { SignalHandling } from '../../cli-runtime/signal-receiver.ts';
 
 interface OperatorFlags {
   readonly namespace?: readonly string[];
@@ -95,10 +95,10 @@ async function operate(flags: OperatorFlags): Promise<number> {
   const stuckAfter = stuckAfterOf(flags.stuckAfter);
   const [{ openCluster }, { runOperator }, { holderPatterns }, { checkNamespace }, { pino }] =
     await Promise.all([
-      import('../../cluster/cluster.ts'),
-      import('../../recovery/operator/run-operator.ts'),
-      import('../../recovery/operator/holder.ts'),
-      import('../../formats/lease-name.ts'),
+      import('../../kube/cluster.ts'),
+      import('../../operator/run-operator.ts'),
+      import('../../operator/holder.ts'),
+      import('../../protocol/lease-name.ts'),
       import('pino'),
     ]);
   const { namespace: namespaces, electionNamespace, kubeconfig, context } = flags;

@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
-import { invalid, textOf } from '../../base/errors.ts';
-import { Failure } from '../exit-code-of.ts';
-import { EXIT } from '../exit-codes.ts';
-import { POD_UID_HEADER, requestLocally } from '../http.ts';
-import { sidecarPort } from '../port-of.ts';
+import { invalid, textOf } from '../../util/errors.ts';
+import { Failure } from '../../cli-runtime/exit-code-of.ts';
+import { EXIT } from '../../cli-runtime/exit-codes.ts';
+import { POD_UID_HEADER, requestLocally } from '../../cli-runtime/http.ts';
+import { sidecarPort } from '../../cli-runtime/port-of.ts';
 
 const TIMEOUT_MS = 10_000;
 

@@ -1,6 +1,6 @@
 import { Option, type Command } from 'commander';
-import { addRepair } from '../repair/options.ts';
-import type { PauseFlags } from '../repair/run-pause-and-trigger.ts';
+import { addRepair } from '../../admin/commands/options.ts';
+import type { PauseFlags } from '../../admin/commands/run-pause-and-trigger.ts';
 
 const RELEASE_MANUAL = `
 With --ask, leaves a request for all holders, or for that of --attempt. They
@@ -183,7 +183,7 @@ export function addRepairCommands(program: Command): void {
     release,
     RELEASE_MANUAL,
     [['81', 'nothing was changed: nobody holds the lock, or another attempt does']],
-    async () => (await import('../locks/run-release.ts')).release,
+    async () => (await import('../../admin/commands/run-release.ts')).release,
   );
 
   const revoke = program
@@ -197,7 +197,7 @@ export function addRepairCommands(program: Command): void {
     revoke,
     REVOKE_MANUAL,
     [['81', 'nothing was changed: the session ended, or renews again']],
-    async () => (await import('../repair/run-revoke.ts')).runRevoke,
+    async () => (await import('../../admin/commands/run-revoke.ts')).runRevoke,
   );
 
   const resign = program
@@ -219,7 +219,7 @@ export function addRepairCommands(program: Command): void {
       ['76', '--timeout: the leader has not resigned in time, or it leads again'],
       ['81', 'nothing was changed: nobody leads, or somebody else does now'],
     ],
-    async () => (await import('../repair/run-resign.ts')).runResign,
+    async () => (await import('../../admin/commands/run-resign.ts')).runResign,
   );
 
   const resize = program
@@ -234,7 +234,7 @@ export function addRepairCommands(program: Command): void {
     resize,
     RESIZE_MANUAL,
     [['81', 'nothing was changed: somebody else has changed the number meanwhile']],
-    async () => (await import('../repair/run-resize.ts')).runResize,
+    async () => (await import('../../admin/commands/run-resize.ts')).runResize,
   );
 
   const pause = program
@@ -245,7 +245,7 @@ export function addRepairCommands(program: Command): void {
     .argument('<name>', 'the job')
     .option('--reason <text>', 'why, for people');
   addRepair(pause, PAUSE_MANUAL, [], async () => {
-    const { runPause } = await import('../repair/run-pause-and-trigger.ts');
+    const { runPause } = await import('../../admin/commands/run-pause-and-trigger.ts');
     return (name, flags: PauseFlags) => runPause(name, flags, true);
   });
 
@@ -256,7 +256,7 @@ export function addRepairCommands(program: Command): void {
     .usage('NAME [options]')
     .argument('<name>', 'the job');
   addRepair(resume, RESUME_MANUAL, [], async () => {
-    const { runPause } = await import('../repair/run-pause-and-trigger.ts');
+    const { runPause } = await import('../../admin/commands/run-pause-and-trigger.ts');
     return (name, flags: PauseFlags) => runPause(name, flags, false);
   });
 
@@ -270,6 +270,6 @@ export function addRepairCommands(program: Command): void {
     trigger,
     TRIGGER_MANUAL,
     [['76', 'no process has begun the run within a minute, and none will']],
-    async () => (await import('../repair/run-pause-and-trigger.ts')).runTrigger,
+    async () => (await import('../../admin/commands/run-pause-and-trigger.ts')).runTrigger,
   );
 }

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { becomeSupervisor } from '../become-supervisor.ts';
+import { becomeSupervisor } from '../../supervisor/become-supervisor.ts';
 
 const MANUAL = `
 Use it for the command of a container, after a small init such as tini:
@@ -55,6 +55,6 @@ export function addRunCommand(program: Command): void {
 
 async function run(words: readonly string[]): Promise<number> {
   becomeSupervisor(words);
-  const { superviseCommand } = await import('../application.ts');
+  const { superviseCommand } = await import('../../supervisor/application.ts');
   return superviseCommand(words, process.env);
 }

@@ -1,24 +1,24 @@
 import type { Command } from 'commander';
-import { systemClock } from '../../cluster/system-clock.ts';
-import { invalid } from '../../base/errors.ts';
-import type { LeaseholdEvent } from '../../base/events.ts';
+import { systemClock } from '../../kube/system-clock.ts';
+import { invalid } from '../../util/errors.ts';
+import type { LeaseholdEvent } from '../../util/events.ts';
 import {
   addConnectionOptions,
   open,
   warnings,
   type ConnectionFlags,
-} from '../connection-options.ts';
+} from '../../cli-runtime/connection-options.ts';
 import { parseAddress } from '../../lock-server/server/address.ts';
 import { MAX_CONNECTIONS, MemoryBudget } from '../../lock-server/server/memory-budget.ts';
 import type { Host } from '../../lock-server/server/partition-host.ts';
 import { membersOf } from '../../lock-server/server/service-names.ts';
 import type { Endpoint } from '../../lock-server/server/network.ts';
-import { SUPERVISED_SERVER, becomeSupervisor } from '../become-supervisor.ts';
-import { exitCodeOfSignal, plainExitCodesHelp } from '../exit-codes.ts';
+import { SUPERVISED_SERVER, becomeSupervisor } from '../../supervisor/become-supervisor.ts';
+import { exitCodeOfSignal, plainExitCodesHelp } from '../../cli-runtime/exit-codes.ts';
 import { memoryLimitOf } from '../lock-server/memory-limit.ts';
-import { portOf } from '../port-of.ts';
-import { SignalHandling } from '../signal-receiver.ts';
-import { say } from '../stderr.ts';
+import { portOf } from '../../cli-runtime/port-of.ts';
+import { SignalHandling } from '../../cli-runtime/signal-receiver.ts';
+import { say } from '../../cli-runtime/stderr.ts';
 
 interface ServerFlags extends ConnectionFlags {
   readonly port: string;
@@ -116,8 +116,8 @@ async function runServer(
   const memory = new MemoryBudget(memoryLimitOf(flags.memoryLimit));
   const [{ tlsNetwork }, { ServerMetrics }, { serveProbes }] = await Promise.all([
     import('../../lock-server/server/tls-network.ts'),
-    import('../server-metrics.ts'),
-    import('../../recovery/operator/probe-server.ts'),
+    import('../lock-server/metrics.ts'),
+    import('../../operator/probe-server.ts'),
   ]);
   const metrics = new ServerMetrics(name);
   const warn = warnings();

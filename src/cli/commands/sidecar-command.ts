@@ -1,11 +1,11 @@
 import type { Command } from 'commander';
-import { firstAbort, untilOver } from '../../base/abort.ts';
-import { ttlSeconds } from '../../base/duration.ts';
-import { addConnectionOptions, open, type ConnectionFlags } from '../connection-options.ts';
-import { plainExitCodesHelp } from '../exit-codes.ts';
-import { sidecarPort } from '../port-of.ts';
-import { SignalHandling } from '../signal-receiver.ts';
-import { say } from '../stderr.ts';
+import { firstAbort, untilOver } from '../../util/abort.ts';
+import { ttlSeconds } from '../../util/duration.ts';
+import { addConnectionOptions, open, type ConnectionFlags } from '../../cli-runtime/connection-options.ts';
+import { plainExitCodesHelp } from '../../cli-runtime/exit-codes.ts';
+import { sidecarPort } from '../../cli-runtime/port-of.ts';
+import { SignalHandling } from '../../cli-runtime/signal-receiver.ts';
+import { say } from '../../cli-runtime/stderr.ts';
 
 interface SidecarFlags extends ConnectionFlags {
   readonly port?: string;
@@ -80,9 +80,9 @@ async function runSidecar(flags: SidecarFlags): Promise<number> {
   ttlSeconds(flags.ttl, '--ttl');
   const signals = new SignalHandling();
   const [{ Sidecar }, { HttpServer }, { PodGate }] = await Promise.all([
-    import('../sidecar/sidecar.ts'),
-    import('../sidecar/http-server.ts'),
-    import('../pod-gate.ts'),
+    import('../../sidecar/sidecar.ts'),
+    import('../../sidecar/http-server.ts'),
+    import('../../sidecar/pod-gate.ts'),
   ]);
   const opening = open(flags, { ttl: flags.ttl }, { isForOthers: true });
   const leasehold = await untilOver(opening, signals.waiting);

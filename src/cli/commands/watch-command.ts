@@ -1,8 +1,8 @@
 import { Option, type Command } from 'commander';
-import { addClusterOptions } from '../connection-options.ts';
-import { plainExitCodesHelp } from '../exit-codes.ts';
-import type { WatchFlags } from '../locks/with-locks.ts';
-import { SignalHandling } from '../signal-receiver.ts';
+import { addClusterOptions } from '../../cli-runtime/connection-options.ts';
+import { plainExitCodesHelp } from '../../cli-runtime/exit-codes.ts';
+import type { WatchFlags } from '../../admin/commands/with-locks.ts';
+import { SignalHandling } from '../../cli-runtime/signal-receiver.ts';
 
 const MANUAL = `
 Prints what happens to locks, elections and sessions, one line each, until it is
@@ -58,7 +58,7 @@ export function addWatchCommand(program: Command): void {
     .addHelpText('after', MANUAL + EXIT_CODES)
     .action(async (name: string | undefined, flags: Omit<WatchFlags, 'name'>) => {
       const signals = new SignalHandling();
-      const { watch } = await import('../locks/run-watch.ts');
+      const { watch } = await import('../../admin/commands/run-watch.ts');
       process.exitCode = await watch({ ...flags, name }, signals);
     });
 }

@@ -1,8 +1,8 @@
-import { pause, type Clock } from '../../base/clock.ts';
-import { LeaseholdError } from '../../base/errors.ts';
+import { pause, type Clock } from '../../util/clock.ts';
+import { LeaseholdError } from '../../util/errors.ts';
 import type { StatusEntry } from '../../index.ts';
 import type { Network } from '../../lock-server/server/network.ts';
-import { serverPods } from '../output/server-pods.ts';
+import { serverPods } from '../../admin/output/server-pods.ts';
 
 const LOOK_EVERY_MS = 5_000;
 const LOOK_AGAIN_MS = 500;

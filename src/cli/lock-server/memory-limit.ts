@@ -1,4 +1,4 @@
-import { invalid } from '../../base/errors.ts';
+import { invalid } from '../../util/errors.ts';
 
 const UNIT_BYTES: Readonly<Record<string, number>> = { M: 1e6, G: 1e9, Mi: 2 ** 20, Gi: 2 ** 30 };
 

@@ -1,5 +1,5 @@
-import type { Clock } from '../../base/clock.ts';
-import type { Hold } from '../../lock/held.ts';
+import type { Clock } from '../../util/clock.ts';
+import type { Hold } from '../../primitives/lock/held.ts';
 
 interface GracePeriod {
   readonly ended: Promise<void>;

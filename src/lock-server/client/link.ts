@@ -1,5 +1,5 @@
-import type { Parts } from '../../base/parts.ts';
-import { atLast } from '../../base/soon.ts';
+import type { Parts } from '../../util/parts.ts';
+import { atLast } from '../../util/soon.ts';
 import {
   ENOUGH,
   Lines,

@@ -1,8 +1,8 @@
-import type { Clock } from '../../base/clock.ts';
-import { isError, LeaseholdError, type LeaseholdErrorCode } from '../../base/errors.ts';
-import { heldHere } from '../../lock/held-by.ts';
-import type { Held, Hold } from '../../lock/held.ts';
-import type { Caller, Leave } from '../../lock/until-held.ts';
+import type { Clock } from '../../util/clock.ts';
+import { isError, LeaseholdError, type LeaseholdErrorCode } from '../../util/errors.ts';
+import { heldHere } from '../../primitives/lock/held-by.ts';
+import type { Held, Hold } from '../../primitives/lock/held.ts';
+import type { Caller, Leave } from '../../primitives/lock/until-held.ts';
 import { HELLO_PART, MOST_OF_CLIENT, type Claim, type FromPartition } from '../server/messages.ts';
 import { GracePeriods } from './grace-periods.ts';
 import type { Link } from './link.ts';

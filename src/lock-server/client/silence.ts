@@ -1,4 +1,4 @@
-import type { Parts } from '../../base/parts.ts';
+import type { Parts } from '../../util/parts.ts';
 import type { Service } from './service.ts';
 
 /** A server that takes over from one that has crashed is seldom later. */

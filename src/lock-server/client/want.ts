@@ -1,7 +1,7 @@
-import type { Mode } from '../../formats/mode.ts';
-import type { Held, Hold } from '../../lock/held.ts';
-import { ProcessHold, type Loss } from '../../lock/process-hold.ts';
-import type { Caller } from '../../lock/until-held.ts';
+import type { Mode } from '../../protocol/mode.ts';
+import type { Held, Hold } from '../../primitives/lock/held.ts';
+import { ProcessHold, type Loss } from '../../primitives/lock/process-hold.ts';
+import type { Caller } from '../../primitives/lock/until-held.ts';
 import type { Claim } from '../server/messages.ts';
 import { fenceOf } from '../server/questions.ts';
 import type { Link } from './link.ts';

@@ -1,6 +1,6 @@
 import { isIPv4, isIPv6 } from 'node:net';
-import type { Metadata } from '../../formats/metadata.ts';
-import type { Parts } from '../../base/parts.ts';
+import type { Metadata } from '../../protocol/metadata.ts';
+import type { Parts } from '../../util/parts.ts';
 import { membersOf } from './service-names.ts';
 import type { Endpoint } from './network.ts';
 

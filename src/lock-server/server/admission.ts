@@ -1,5 +1,5 @@
-import type { Clock } from '../../base/clock.ts';
-import { atLast } from '../../base/soon.ts';
+import type { Clock } from '../../util/clock.ts';
+import { atLast } from '../../util/soon.ts';
 import type { Hashes } from './awaited.ts';
 import type { Connection } from './connection.ts';
 import { MOST_OF_CLIENT, type FromClient } from './messages.ts';

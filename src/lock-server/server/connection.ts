@@ -1,5 +1,5 @@
-import type { Clock } from '../../base/clock.ts';
-import { atLast } from '../../base/soon.ts';
+import type { Clock } from '../../util/clock.ts';
+import { atLast } from '../../util/soon.ts';
 import {
   ENOUGH,
   Lines,

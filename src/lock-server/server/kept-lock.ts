@@ -1,4 +1,4 @@
-import type { Mode } from '../../formats/mode.ts';
+import type { Mode } from '../../protocol/mode.ts';
 
 /** One hold or wait of a client. */
 export interface Entry {

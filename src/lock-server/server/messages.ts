@@ -1,4 +1,4 @@
-import type { Mode } from '../../formats/mode.ts';
+import type { Mode } from '../../protocol/mode.ts';
 
 /**
  * What clients and lock servers say to each other: one JSON array per line. `docs/server-protocol.md` explains the order of

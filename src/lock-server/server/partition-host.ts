@@ -1,5 +1,5 @@
-import type { Clock } from '../../base/clock.ts';
-import { Turns } from '../../cluster/turns.ts';
+import type { Clock } from '../../util/clock.ts';
+import { Turns } from '../../kube/transport/turns.ts';
 import { Admission, type AboutPartition, type NameList } from './admission.ts';
 import { Connection, type ConnectionOwner } from './connection.ts';
 import type { MemoryBudget } from './memory-budget.ts';

@@ -1,4 +1,4 @@
-import { leaseName } from '../../formats/lease-name.ts';
+import { leaseName } from '../../protocol/lease-name.ts';
 
 export interface ServiceNames {
   /** Exists since its first server began. */

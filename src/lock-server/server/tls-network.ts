@@ -3,9 +3,9 @@ import type { ConnectionOptions, Server, TLSSocket } from 'node:tls';
 import { networkInterfaces } from 'node:os';
 import type { Duplex } from 'node:stream';
 import { StringDecoder } from 'node:string_decoder';
-import { builtins } from '../../base/builtins.ts';
-import { afterReads } from '../../base/soon.ts';
-import { createServingCertificate } from '../../base/certificates.ts';
+import { builtins } from '../../util/builtins.ts';
+import { afterReads } from '../../util/soon.ts';
+import { createServingCertificate } from '../../util/certificates.ts';
 import { formatAddress, parseAddress } from './address.ts';
 import type { Channel, ChannelListener, Endpoint, Listening, Network } from './network.ts';
 

@@ -1,11 +1,11 @@
 import { randomBytes } from 'node:crypto';
-import type { Clock, Random } from '../../base/clock.ts';
-import { systemClock } from '../../cluster/system-clock.ts';
+import type { Clock, Random } from '../../util/clock.ts';
+import { systemClock } from '../../kube/system-clock.ts';
 import {
   createServingCertificate,
   hasExpired,
   type ServingCertificate,
-} from '../../base/certificates.ts';
+} from '../../util/certificates.ts';
 import { LockServers } from '../lock-servers.ts';
 import { ApiHandler } from './handler.ts';
 import { Listener, type InterruptionOptions, type Served } from './listener.ts';

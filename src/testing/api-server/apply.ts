@@ -1,4 +1,4 @@
-import { isError } from '../../base/errors.ts';
+import { isError } from '../../util/errors.ts';
 import { emptyObject, jsonProblem, typed } from './body.ts';
 import { create, withNamespace } from './create.ts';
 import { decode } from './decode.ts';

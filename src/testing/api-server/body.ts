@@ -1,4 +1,4 @@
-import { isError } from '../../base/errors.ts';
+import { isError } from '../../util/errors.ts';
 import { decode, joined, type Decoded } from './decode.ts';
 import { isJsonObject, printed, type Json, type KubeObject } from './object.ts';
 import type { FieldValidation } from './options.ts';

@@ -1,4 +1,4 @@
-import type { Random } from '../../base/clock.ts';
+import type { Random } from '../../util/clock.ts';
 import { emptyObject } from './body.ts';
 import { managedAfterUpdate } from './managed-fields.ts';
 import {

@@ -1,4 +1,4 @@
-import type { Clock, Random } from '../../base/clock.ts';
+import type { Clock, Random } from '../../util/clock.ts';
 import { apply, APPLY_PATCH } from './apply.ts';
 import { readBody } from './body.ts';
 import { Controllers } from './controllers.ts';

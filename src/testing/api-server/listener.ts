@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:https';
-import { isError } from '../../base/errors.ts';
+import { isError } from '../../util/errors.ts';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import type { ServingCertificate } from '../../base/certificates.ts';
+import type { ServingCertificate } from '../../util/certificates.ts';
 import type { ApiHandler } from './handler.ts';
 import type { ApiAnswer, ApiRequest, WatchAnswer } from './api-request.ts';
 import { StatusError } from './api-status.ts';

@@ -1,4 +1,4 @@
-import type { Clock, Random } from '../../base/clock.ts';
+import type { Clock, Random } from '../../util/clock.ts';
 import { withMetadata, type KubeObject } from './object.ts';
 
 /** Everything that a request needs. */

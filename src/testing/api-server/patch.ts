@@ -1,4 +1,4 @@
-import { isError, unlessThrown } from '../../base/errors.ts';
+import { isError, unlessThrown } from '../../util/errors.ts';
 import { checkSize, duplicateKeys, jsonProblem, notRegistered, typed, type Sent } from './body.ts';
 import { withNamespace } from './create.ts';
 import { decode, type DecoderWords } from './decode.ts';

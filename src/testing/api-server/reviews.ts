@@ -1,4 +1,4 @@
-import { unlessThrown } from '../../base/errors.ts';
+import { unlessThrown } from '../../util/errors.ts';
 import { randomUuid } from './create.ts';
 import { formatTime, isJsonObject, objectAt, textAt, type Json } from './object.ts';
 import type { Call, Result } from './api-request.ts';

@@ -1,4 +1,4 @@
-import { soon } from '../../base/soon.ts';
+import { soon } from '../../util/soon.ts';
 import type { Channel, ChannelListener, Network } from '../../lock-server/server/network.ts';
 import type { Host } from './host.ts';
 

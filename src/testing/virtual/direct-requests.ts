@@ -1,8 +1,8 @@
-import { soon } from '../../base/soon.ts';
-import { readAnswer } from '../../cluster/answer.ts';
-import type { Outcome } from '../../cluster/outcome.ts';
-import type { KubeRequest, Requests } from '../../cluster/transport.ts';
-import type { WatchStream } from '../../cluster/watch-stream.ts';
+import { soon } from '../../util/soon.ts';
+import { readAnswer } from '../../kube/transport/response.ts';
+import type { Outcome } from '../../kube/outcome.ts';
+import type { KubeRequest, Requests } from '../../kube/transport/transport.ts';
+import type { WatchStream } from '../../kube/informer/watch-stream.ts';
 import type { ApiHandler } from '../api-server/handler.ts';
 import type { ApiAnswer, WatchAnswer } from '../api-server/api-request.ts';
 import type { Host } from './host.ts';

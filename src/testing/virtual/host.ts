@@ -1,4 +1,4 @@
-import type { Clock } from '../../base/clock.ts';
+import type { Clock } from '../../util/clock.ts';
 import type { VirtualTime } from './time.ts';
 
 /** When virtual time starts: milliseconds since the epoch. */

@@ -1,4 +1,4 @@
-import type { KubeRequest } from '../../cluster/transport.ts';
+import type { KubeRequest } from '../../kube/transport/transport.ts';
 import {
   formatTime,
   isSameJson,

@@ -1,4 +1,4 @@
-import type { WatchStream } from '../../cluster/watch-stream.ts';
+import type { WatchStream } from '../../kube/informer/watch-stream.ts';
 
 /** The body of a watch. */
 export class VirtualStream implements WatchStream {

@@ -4,11 +4,11 @@ import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promis
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
-import { type Finished, Program } from '../../cli/program.ts';
-import { cacheRoot, pinnedVersion } from '../binaries.ts';
-import { buildOnce } from '../goBuild.ts';
+import { type Finished, Program } from '../../../harness/process/program.ts';
+import { cacheRoot, pinnedVersion } from '../../../harness/cluster/binaries.ts';
+import { buildOnce } from '../../../harness/cluster/go-build.ts';
 
-const KIND_SCRIPT = join(import.meta.dirname, 'cli.ts');
+const KIND_SCRIPT = join(import.meta.dirname, '../../../harness/kind/cli.ts');
 const E2E_SCRIPT = join(import.meta.dirname, '../../e2e/run.ts');
 const USER_KUBECONFIG = 'current-context: production\n';
 

@@ -1,0 +1,98 @@
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { Program } from '../process/program.ts';
+import { selectedLanguages, type Language } from './languages.ts';
+
+export type Arguments = Readonly<Record<string, string | number | bigint | boolean>>;
+
+/** The fields of a response. `outcome` is `ok`, or the kind of the error. */
+export type Response = { readonly outcome: string } & Readonly<Record<string, string>>;
+
+/** One API of one package. */
+export interface Api {
+  readonly title: string;
+  readonly language: Language;
+  readonly args: readonly string[];
+  /** Whether a waiting call can be cancelled. A thread in Python cannot. */
+  readonly canCancel: boolean;
+}
+
+/** The APIs of the selected languages. Python has two. */
+export const APIS: readonly Api[] = selectedLanguages().flatMap((language) => [
+  { title: language, language, args: [], canCancel: language !== 'python' },
+  ...(language === 'python'
+    ? [{ title: 'python asyncio', language, args: ['async'], canCancel: true }]
+    : []),
+]);
+
+/** A program that calls a client as its input says. README.md describes the protocol. */
+export class Driver implements AsyncDisposable {
+  readonly program: Program;
+  readonly #pending = new Map<string, (response: Response) => void>();
+  /** Rejects when the driver has exited. */
+  readonly #exit: Promise<never>;
+  #sequence = 0;
+
+  constructor(path: string, args: readonly string[], env: Readonly<Record<string, string>>) {
+    this.program = Program.spawn(path, args, env);
+    const { stdout } = this.program.child;
+    if (stdout) createInterface({ input: stdout }).on('line', (line) => this.#receive(line));
+    this.#exit = this.program.finished.then(({ errors }) => {
+      throw new Error(`${path} exited: ${errors}`);
+    });
+    this.#exit.catch(() => undefined);
+  }
+
+  /** Starts the driver that `setup.ts` has built. */
+  static start(api: Api, mode: 'real' | 'fake', env: Readonly<Record<string, string>>): Driver {
+    const path = join(process.env.LEASEHOLD_DRIVERS ?? '', api.language, 'driver');
+    return new Driver(path, [mode, ...api.args], env);
+  }
+
+  /** Resolves with the response, also if it is an error. */
+  call(command: string, args: Arguments = {}): Promise<Response> {
+    this.#sequence += 1;
+    const sequence = String(this.#sequence);
+    const received = new Promise<Response>((resolve) => this.#pending.set(sequence, resolve));
+    const response = Promise.race([received, this.#exit]);
+    // A scenario may end before a request that it no longer cares about.
+    response.catch(() => undefined);
+    const fields = Object.entries(args).map(
+      ([key, value]) => `${key}=${encodeURIComponent(String(value))}`,
+    );
+    this.program.write(`${[sequence, command, ...fields].join(' ')}\n`);
+    return response;
+  }
+
+  /** Like `call`, but rejects if the response is an error. */
+  async ok(command: string, args: Arguments = {}): Promise<Response> {
+    const response = await this.call(command, args);
+    if (response.outcome === 'ok') return response;
+    throw new Error(`${command} failed with ${response.outcome}: ${response.message ?? ''}`);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.program.end('SIGKILL');
+  }
+
+  #receive(line: string): void {
+    const [sequence = '', status = '', ...pairs] = line.split(' ');
+    const fields = Object.fromEntries(new URLSearchParams(pairs.join('&')));
+    this.#pending.get(sequence)?.({ ...fields, outcome: fields.kind ?? status });
+    this.#pending.delete(sequence);
+  }
+}
+
+/** The fencing token in a response. */
+export function fenceOf({ fence = '' }: Response): bigint {
+  if (!/^\d+$/.test(fence)) throw new Error(`"${fence}" is not a fencing token`);
+  return BigInt(fence);
+}
+
+let names = 0;
+
+/** A name for a lock or a handle that no other scenario uses. */
+export function unique(prefix: string): string {
+  names += 1;
+  return `${prefix}-${String(names)}`;
+}

@@ -1,0 +1,129 @@
+import { EventEmitter, once } from 'node:events';
+import { createInterface } from 'node:readline';
+import { findElector } from './binaries.ts';
+import { SupervisedProcess } from '../process/process.ts';
+
+export interface ElectorOptions {
+  readonly kubeconfigPath: string;
+  readonly namespace: string;
+  readonly name: string;
+  readonly identity: string;
+  /** Default: 15,000. */
+  readonly leaseDurationMilliseconds?: number;
+  /** Default: 10,000. */
+  readonly renewDeadlineMilliseconds?: number;
+  /** Default: 2,000. */
+  readonly retryPeriodMilliseconds?: number;
+  /** Default: false, as in client-go. */
+  readonly releaseOnCancel?: boolean;
+}
+
+export interface ElectorEvent {
+  readonly type: 'started-leading' | 'stopped-leading' | 'new-leader';
+  /** The elector's clock in milliseconds since 1970, to compare with `performance.timeOrigin`. */
+  readonly unixMilliseconds: number;
+  readonly leader: string;
+}
+
+/** Starts client-go's leader election in a process of its own. */
+export async function startElector(options: ElectorOptions): Promise<Elector> {
+  const flags: Record<string, string | undefined> = {
+    kubeconfig: options.kubeconfigPath,
+    namespace: options.namespace,
+    name: options.name,
+    identity: options.identity,
+    'lease-duration': toGoDuration(options.leaseDurationMilliseconds),
+    'renew-deadline': toGoDuration(options.renewDeadlineMilliseconds),
+    'retry-period': toGoDuration(options.retryPeriodMilliseconds),
+    'release-on-cancel': String(options.releaseOnCancel ?? false),
+  };
+  const process = await SupervisedProcess.start({
+    command: await findElector(),
+    arguments: Object.entries(flags)
+      .filter(([, value]) => value !== undefined)
+      .map(([name, value]) => `--${name}=${String(value)}`),
+  });
+  return new Elector(process);
+}
+
+/** A candidate that runs client-go, and what it has reported. */
+export class Elector {
+  readonly #process: SupervisedProcess;
+  readonly #events: ElectorEvent[] = [];
+  readonly #changes = new EventEmitter();
+  #log = '';
+  #ended = false;
+
+  constructor(process: SupervisedProcess) {
+    this.#process = process;
+    const { stdin, stdout, stderr } = process.child;
+    if (!stdin || !stdout || !stderr) throw new TypeError('an elector needs pipes');
+    const lines = createInterface({ input: stdout });
+    lines.on('line', (line) => {
+      this.#events.push(parseEvent(line));
+      this.#changes.emit('change');
+    });
+    lines.on('close', () => {
+      this.#ended = true;
+      this.#changes.emit('change');
+    });
+    stderr.setEncoding('utf8').on('data', (text: string) => {
+      this.#log = (this.#log + text).slice(-10_000);
+    });
+    // A command to an elector that has just exited is lost.
+    stdin.on('error', () => undefined);
+  }
+
+  /**
+   * Waits for an event of this type, the first one unless told.
+   *
+   * @throws Error when the elector exits before.
+   */
+  async waitFor(type: ElectorEvent['type'], occurrence = 1): Promise<ElectorEvent> {
+    for (;;) {
+      const event = this.#events.filter((one) => one.type === type)[occurrence - 1];
+      if (event) return event;
+      if (this.#ended) throw new Error(`the elector exited without ${type}\n${this.#log}`);
+      await once(this.#changes, 'change');
+    }
+  }
+
+  /** Ends the term and campaigns again after the pause: one retry period unless told. */
+  release(pauseMilliseconds?: number): void {
+    const pause = toGoDuration(pauseMilliseconds) ?? '';
+    this.#process.child.stdin?.write(`release ${pause}\n`);
+  }
+
+  /** Ends the term and the process. */
+  async quit(): Promise<void> {
+    this.#process.child.stdin?.write('quit\n');
+    await this.#process.exited;
+  }
+
+  /** Ends the process at once: its term is not released. */
+  async kill(): Promise<void> {
+    await this.#process.end();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.kill();
+  }
+}
+
+/** @param line - as the elector writes it to its standard output */
+export function parseEvent(line: string): ElectorEvent {
+  const event = JSON.parse(line) as {
+    type: ElectorEvent['type'];
+    unixNanoseconds: string;
+    leader: string;
+  };
+  return {
+    type: event.type,
+    unixMilliseconds: Number(BigInt(event.unixNanoseconds) / 1000n) / 1000,
+    leader: event.leader,
+  };
+}
+
+function toGoDuration(milliseconds: number | undefined): string | undefined {
+  return milliseconds === undefined ? undefined : `${String(milliseconds)}ms`;
+}

@@ -1,0 +1,153 @@
+import type { Lease } from '../../src/protocol/lease.ts';
+import { manifestsOf } from '../docs/manifests.ts';
+import type { ClusterAccess } from './access.ts';
+import { kubeconfigFile, podOf } from './application.ts';
+import type { ApiResponse, Method, RequestOptions } from './client.ts';
+import { sharedCluster } from './shared.ts';
+import { leasePath, readLease, until } from './helpers.ts';
+
+const GROUP = '/apis/admissionregistration.k8s.io/v1';
+const COLLECTIONS: Readonly<Record<string, string>> = {
+  ValidatingAdmissionPolicy: `${GROUP}/validatingadmissionpolicies`,
+  ValidatingAdmissionPolicyBinding: `${GROUP}/validatingadmissionpolicybindings`,
+  MutatingAdmissionPolicy: `${GROUP}/mutatingadmissionpolicies`,
+  MutatingAdmissionPolicyBinding: `${GROUP}/mutatingadmissionpolicybindings`,
+  ClusterRole: '/apis/rbac.authorization.k8s.io/v1/clusterroles',
+};
+const RULE = {
+  apiGroups: ['coordination.k8s.io'],
+  resources: ['leases'],
+  verbs: ['get', 'list', 'watch', 'create', 'update', 'patch', 'delete', 'deletecollection'],
+};
+
+/** What the API server says to one request. */
+export type Answer = ApiResponse<Lease & { message?: string }>;
+
+/** A pod of the guarded namespace, as an attacker or a user of the library. */
+export interface Pod {
+  readonly name: string;
+  readonly uid: string;
+  readonly principal: string;
+  readonly token: string;
+  /** A kubeconfig file with its token. */
+  readonly kubeconfig: string;
+  send(method: Method, name: string, body?: unknown, options?: RequestOptions): Promise<Answer>;
+  /** Sends a merge patch. */
+  merge(name: string, change: object): Promise<Answer>;
+}
+
+/** The label that puts a namespace, or one election, under the guard. */
+export const ENFORCED = { 'leasehold.dev/guard': 'enforced' } as const;
+
+/**
+ * A namespace of the shared cluster that is guarded, or has single elections that are. The policies are
+ * installed as a user would, and stay: they concern what has the label only.
+ */
+export class Guarded implements AsyncDisposable {
+  readonly cluster: ClusterAccess;
+  readonly namespace: string;
+
+  private constructor(cluster: ClusterAccess, namespace: string) {
+    this.cluster = cluster;
+    this.namespace = namespace;
+  }
+
+  /** @param labelled - the whole namespace, or the Leases that a test labels */
+  static async open(labelled: 'namespace' | 'leases' = 'namespace'): Promise<Guarded> {
+    const cluster = await sharedCluster();
+    const { resources } = await cluster.expect<{ resources: { name: string }[] }>('GET', GROUP);
+    const canMark = resources.some(({ name }) => name === 'mutatingadmissionpolicies');
+    const directories = canMark ? ['guard', 'guard-1.36'] : ['guard'];
+    return Guarded.install(cluster, directories, labelled);
+  }
+
+  /** @param directories - of `deploy`, in the order in which a user applies them */
+  static async install(
+    cluster: ClusterAccess,
+    directories: readonly string[],
+    labelled: 'namespace' | 'leases' = 'namespace',
+  ): Promise<Guarded> {
+    // Apply only the last variant of each object. Otherwise a test could run while the API server enforces an earlier one.
+    const manifests = new Map(
+      manifestsOf(...directories.map((name) => `deploy/${name}/*.yaml`)).map((manifest) => [
+        `${COLLECTIONS[manifest.kind] ?? ''}/${manifest.metadata.name}`,
+        manifest,
+      ]),
+    );
+    for (const [path, manifest] of manifests) {
+      const contentType = 'application/apply-patch+yaml';
+      const query = '?fieldManager=test&force=true';
+      await cluster.expect('PATCH', path + query, manifest, { contentType });
+    }
+    const namespace = await cluster.createNamespace();
+    const guarded = new Guarded(cluster, namespace);
+    if (labelled === 'namespace') await guarded.label(ENFORCED);
+    const probes = labelled === 'namespace' ? [{}, { 'leasehold.dev/role': 'lock' }] : [ENFORCED];
+    await guarded.#untilRefused(probes);
+    return guarded;
+  }
+
+  /** @param serviceAccount - the default one may do to Leases what applications may, and no more */
+  async pod(name: string, serviceAccount = 'app', namespace = this.namespace): Promise<Pod> {
+    const { cluster } = this;
+    const subject = { kind: 'ServiceAccount', name: serviceAccount, namespace } as const;
+    await cluster.grant(namespace, subject, [RULE]);
+    const pod = await podOf(cluster, namespace, name, serviceAccount);
+    const send: Pod['send'] = (method, lease, body, options) =>
+      cluster.request(method, leasePath(namespace, lease).replace('/?', '?'), body, {
+        ...options,
+        token: pod.token,
+      });
+    const merge: Pod['merge'] = (lease, change) => send('PATCH', lease, change);
+    return { ...pod, name, principal: `pod:${pod.uid}`, send, merge };
+  }
+
+  /** Lets it use these verbs on Leases, of which some exist for the guard only. */
+  async allow(serviceAccount: string, ...verbs: readonly string[]): Promise<void> {
+    const { cluster, namespace } = this;
+    const subject = { kind: 'ServiceAccount', name: serviceAccount, namespace } as const;
+    await cluster.grant(namespace, subject, [{ ...RULE, verbs }]);
+  }
+
+  /** Labels a namespace, its own unless told. */
+  async label(labels: object, namespace = this.namespace): Promise<void> {
+    const path = `/api/v1/namespaces/${namespace}`;
+    await this.cluster.expect('PATCH', path, { metadata: { labels } });
+  }
+
+  /** Creates a Lease, or changes one by a merge patch, as the administrator, who has every verb. */
+  force(lease: object, name = ''): Promise<Lease> {
+    const method = name === '' ? 'POST' : 'PATCH';
+    return this.cluster.expect(method, leasePath(this.namespace, name), lease);
+  }
+
+  /** A kubeconfig file of a user with a client certificate, who has no Pod. */
+  async kubeconfigOf(user: string): Promise<string> {
+    const certificate = await this.cluster.clientCertificate(user);
+    return kubeconfigFile(this.cluster, `${this.namespace}.user`, certificate);
+  }
+
+  read(name: string): Promise<Lease | undefined> {
+    return readLease(this.cluster, this.namespace, name);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.cluster.deleteNamespace(this.namespace);
+  }
+
+  /** The API server takes a new policy into account a moment after it was created. */
+  async #untilRefused(probes: readonly Readonly<Record<string, string>>[]): Promise<void> {
+    const probe = await this.pod('probe');
+    const spec = { holderIdentity: 'probe', leaseDurationSeconds: 1 };
+    for (const labels of probes) {
+      await until(
+        async () => {
+          const lease = { metadata: { name: 'probe', labels }, spec };
+          const answer = await probe.send('POST', '?dryRun=All', lease);
+          return answer.body.message ?? '';
+        },
+        (message) => message.includes('leasehold-guard'),
+      );
+    }
+  }
+}

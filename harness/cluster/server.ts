@@ -1,0 +1,184 @@
+import { randomUUID } from 'node:crypto';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { ClusterAccess, type ClusterConnection } from './access.ts';
+import { ApiServer, type ApiServerOptions, type ClusterNetwork } from './api-server.ts';
+import { findBinaries } from './binaries.ts';
+import {
+  LOOPBACK_NAMES,
+  createAuthority,
+  createClientCertificate,
+  createServingCertificate,
+  createTokenKey,
+} from './certificates.ts';
+import { Etcd } from './etcd.ts';
+import { renderKubeconfig } from './kubeconfig.ts';
+import { freePort } from '../process/ports.ts';
+
+export interface ClusterOptions {
+  /** Default: a free one. */
+  readonly port?: number;
+  /** Added to the command line of kube-apiserver, such as `--feature-gates=...`. */
+  readonly apiServerArguments?: readonly string[];
+  /** Where Pods can reach the API server; default: the loopback interface, where none can. */
+  readonly network?: ClusterNetwork;
+  /**
+   * Whether each write waits for the disk, as in production; default: false, as the data is not meant to
+   * survive the machine.
+   */
+  readonly isDurable?: boolean;
+  /** The revision at which etcd starts; default: 1. */
+  readonly initialResourceVersion?: bigint | undefined;
+}
+
+/**
+ * Starts etcd and a kube-apiserver, both on this machine and of this process: they die with it.
+ *
+ * @throws ClusterUnavailableError when the binaries are missing and cannot be built.
+ */
+export async function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
+  const { initialResourceVersion } = options;
+  const binaries = await findBinaries();
+  await using parts = new AsyncDisposableStack();
+  const directory = await mkdtemp(join(tmpdir(), 'leasehold-cluster-'));
+  parts.defer(() => rm(directory, { recursive: true, force: true }));
+  const etcd = new Etcd(binaries.etcd, directory, options.isDurable ?? false);
+  parts.defer(() => etcd.end());
+  const port = options.port ?? (await freePort());
+  const [connection] = await Promise.all([
+    writeState(directory, port, options.network),
+    initialResourceVersion === undefined ? etcd.start() : etcd.startAt(initialResourceVersion),
+  ]);
+  const cluster: Cluster = new Cluster(connection, directory, etcd, {
+    name: 'kube-apiserver',
+    binary: binaries.apiServer,
+    directory,
+    etcdEndpoint: etcd.endpoint,
+    port,
+    network: options.network,
+    isReady: async () => isReady(cluster),
+    extraArguments: options.apiServerArguments ?? [],
+  });
+  parts.use(cluster);
+  await cluster.apiServers[0].start();
+  // It ends its parts itself.
+  parts.move();
+  return cluster;
+}
+
+/** A cluster that this process has started, and may break. */
+export class Cluster extends ClusterAccess {
+  /** Everything the cluster has written, its logs included. */
+  readonly directory: string;
+  readonly etcd: Etcd;
+  /** The one at this cluster's URL first, then those that were added. */
+  readonly apiServers: [ApiServer, ...ApiServer[]];
+  readonly #options: ApiServerOptions;
+
+  constructor(
+    connection: ClusterConnection,
+    directory: string,
+    etcd: Etcd,
+    options: ApiServerOptions,
+  ) {
+    super(connection);
+    this.directory = directory;
+    this.etcd = etcd;
+    this.#options = options;
+    this.apiServers = [new ApiServer(options)];
+  }
+
+  /**
+   * Starts one more API server on the same etcd, on a port of its own, as a cluster has it whose
+   * control plane is on several machines.
+   */
+  async addApiServer(): Promise<ApiServer> {
+    const port = await freePort();
+    const { hostname } = new URL(this.url);
+    const url = `https://${hostname}:${String(port)}`;
+    const access = new ClusterAccess({ ...this.connection, url });
+    const server = new ApiServer({
+      ...this.#options,
+      port,
+      name: `kube-apiserver-${String(this.apiServers.length + 1)}`,
+      isReady: async () => isReady(access),
+    });
+    this.apiServers.push(server);
+    await server.start();
+    return server;
+  }
+
+  /** Resolves when all API servers that run are ready: they are not while etcd is away. */
+  async untilReady(): Promise<void> {
+    const running = this.apiServers.filter((server) => server.running);
+    await Promise.all(running.map((server) => server.waitUntilReady()));
+  }
+
+  /** Ends everything and removes what it wrote. */
+  async stop(): Promise<void> {
+    this.close();
+    await Promise.all([...this.apiServers, this.etcd].map((one) => one.end()));
+    await rm(this.directory, { recursive: true, force: true });
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.stop();
+  }
+}
+
+async function isReady(access: ClusterAccess): Promise<boolean> {
+  try {
+    const options = { timeoutMilliseconds: 2000 };
+    return (await access.request('GET', '/readyz', undefined, options)).status === 200;
+  } catch {
+    return false;
+  }
+}
+
+/** Writes the files that the API server and its clients read. */
+async function writeState(
+  directory: string,
+  port: number,
+  network: ClusterNetwork | undefined,
+): Promise<ClusterConnection> {
+  const authority = await createAuthority();
+  const [serving, adminCertificate, tokenKey] = await Promise.all([
+    createServingCertificate(authority, servingNames(network)),
+    createClientCertificate(authority, 'admin', ['system:masters']),
+    createTokenKey(),
+  ]);
+  const connection: ClusterConnection = {
+    url: `https://${network?.address ?? '127.0.0.1'}:${String(port)}`,
+    authority,
+    adminToken: randomUUID(),
+    adminCertificate,
+    kubeconfigPath: join(directory, 'kubeconfig'),
+    tokenKubeconfigPath: join(directory, 'token.kubeconfig'),
+  };
+  const { url, adminToken } = connection;
+  const files: Record<string, string> = {
+    'authority.crt': authority.certificate,
+    'serving.crt': serving.certificate,
+    'serving.key': serving.key,
+    'admin.crt': adminCertificate.certificate,
+    'admin.key': adminCertificate.key,
+    'service-account.key': tokenKey,
+    'tokens.csv': `${adminToken},admin,admin,"system:masters"\n`,
+    kubeconfig: renderKubeconfig(url, authority.certificate, adminCertificate),
+    'token.kubeconfig': renderKubeconfig(url, authority.certificate, { token: adminToken }),
+    'connection.json': JSON.stringify(connection),
+  };
+  await Promise.all(
+    Object.entries(files).map(([name, text]) =>
+      writeFile(join(directory, name), text, { mode: 0o600 }),
+    ),
+  );
+  return connection;
+}
+
+function servingNames(network: ClusterNetwork | undefined): readonly [string, ...string[]] {
+  if (network === undefined) return LOOPBACK_NAMES;
+  // The Service has the first address of --service-cluster-ip-range.
+  return [...LOOPBACK_NAMES, network.address, '10.96.0.1', 'kubernetes.default.svc'];
+}

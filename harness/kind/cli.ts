@@ -1,0 +1,48 @@
+import { mkdtempDisposable } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { parseArgs } from 'node:util';
+import { deployExample, suggestCommands } from '../pods/quickstart.ts';
+import { runMain } from '../cluster/errors.ts';
+import { dockerBuilder } from '../image/builder.ts';
+import { buildProjectImage } from '../image/project.ts';
+import { STATE_DIRECTORY, deleteCluster, ensureCluster, loadImage, requireTools } from './kind.ts';
+
+/** Kubernetes always pulls the tag `latest` by default, and would ignore the loaded image. */
+const IMAGE = 'leasehold.test/leasehold:dev';
+
+const USAGE = `Usage: npm run kind -- [--delete]
+
+Runs the operator and an example with three replicas in the kind cluster
+"leasehold". Run it again to deploy your changes. It needs Docker, kind, kubectl
+and Helm, and does not use or change your kubeconfig.
+
+  --delete  delete the cluster
+`;
+
+async function deploy(): Promise<void> {
+  const tools = await requireTools();
+  const kubeconfig = await ensureCluster();
+  await using temporary = await mkdtempDisposable(join(tmpdir(), 'leasehold-kind-'));
+  const archive = join(temporary.path, 'image.tar');
+  await buildProjectImage(dockerBuilder, IMAGE);
+  await dockerBuilder.save(IMAGE, archive);
+  await loadImage(archive);
+  const target = { ...tools, kubeconfig, image: IMAGE, namespace: 'leasehold' };
+  await deployExample(target);
+  const commands = await suggestCommands(target, STATE_DIRECTORY);
+  process.stdout.write(
+    `\nThree replicas of examples/leader-service are running. Try:\n\n${commands}\n\n` +
+      'To delete the cluster: npm run kind -- --delete\n',
+  );
+}
+
+async function main(): Promise<void> {
+  const { values } = parseArgs({
+    options: { delete: { type: 'boolean' }, help: { type: 'boolean', short: 'h' } },
+  });
+  if (values.help === true) process.stdout.write(USAGE);
+  else await (values.delete === true ? deleteCluster() : deploy());
+}
+
+await runMain(main);

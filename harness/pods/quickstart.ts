@@ -1,0 +1,130 @@
+/** The steps of `npm run kind` that follow loading the image. They work on any cluster, so the suite tests them. */
+import { cp, mkdtempDisposable, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { chart, root } from '../helm/helm.ts';
+import { runAloud, runCommand } from '../node/command.ts';
+import { helmEnvironment, imageFlags } from './helm.ts';
+
+interface Target {
+  readonly kubeconfig: string;
+  readonly kubectl: string;
+  readonly helm: string;
+  /** REPOSITORY:TAG of leasehold's image, which the nodes already have. */
+  readonly image: string;
+  /** For both the operator and the example. It is also the name of the Helm release. */
+  readonly namespace: string;
+}
+
+const TIMEOUT = '4m';
+
+/** Installs or upgrades the chart and examples/leader-service, and waits until their Pods are ready. */
+export async function deployExample(target: Target): Promise<void> {
+  const { kubeconfig, kubectl, helm, image, namespace } = target;
+  // A rebuilt image keeps its tag, so only this annotation makes the Deployments replace their Pods.
+  const deployedAt = new Date().toISOString();
+  process.stderr.write(`Installing the chart in namespace ${namespace} ...\n`);
+  await runAloud(
+    helm,
+    [
+      ...['upgrade', '--install', namespace, chart, '--namespace', namespace, '--create-namespace'],
+      ...imageFlags(image),
+      // An operator for all namespaces would race with those that the suite installs on the same cluster.
+      ...['--set', `operator.namespaces={${namespace}},operator.leaderLabel=true`],
+      ...['--set-string', `operator.podAnnotations.deployed-at=${deployedAt}`],
+      ...['--wait', '--timeout', TIMEOUT],
+    ],
+    // Hide the chart's notes: their commands name no context, so they would reach the user's current cluster.
+    { cwd: root, env: helmEnvironment(kubeconfig), stdio: ['ignore', 'ignore', 'inherit'] },
+  );
+
+  await using overlay = await mkdtempDisposable(join(tmpdir(), 'leasehold-example-'));
+  for (const name of ['base', 'leader-service']) {
+    await cp(join(root, 'examples', name), join(overlay.path, name), { recursive: true });
+  }
+  const text = JSON.stringify(kustomization(target, deployedAt));
+  await writeFile(join(overlay.path, 'kustomization.yaml'), text);
+  const flags = ['--kubeconfig', kubeconfig, '--namespace', namespace];
+  await runAloud(kubectl, ['apply', '--kustomize', overlay.path, ...flags]);
+  await runAloud(kubectl, [
+    'rollout',
+    'status',
+    'deployment/tickets',
+    '--timeout',
+    TIMEOUT,
+    ...flags,
+  ]);
+}
+
+/** Mounts the example's source into leasehold's own image, which saves building a second one. */
+function kustomization({ image, namespace }: Target, deployedAt: string): object {
+  const volumeMounts = [{ name: 'source', mountPath: '/app/examples/leader-service' }];
+  const template = {
+    metadata: { annotations: { 'deployed-at': deployedAt } },
+    spec: {
+      containers: [{ name: 'main', image, volumeMounts }],
+      volumes: [{ name: 'source', configMap: { name: 'tickets' } }],
+    },
+  };
+  const patches = [
+    {
+      apiVersion: 'apps/v1',
+      kind: 'Deployment',
+      metadata: { name: 'tickets' },
+      spec: { template },
+    },
+    // Helm has created the namespace.
+    {
+      apiVersion: 'v1',
+      kind: 'Namespace',
+      metadata: { name: 'leasehold-examples' },
+      $patch: 'delete',
+    },
+  ];
+  return {
+    namespace,
+    resources: ['leader-service'],
+    configMapGenerator: [{ name: 'tickets', files: ['leader-service/main.ts'] }],
+    patches: patches.map((patch) => ({ patch: JSON.stringify(patch) })),
+  };
+}
+
+/**
+ * Returns shell commands to try on the example. Each names the context, so it fails rather than reach another cluster
+ * if the user skips the exports.
+ *
+ * @param pluginDirectory - gets a script that starts the kubectl plugin of this checkout
+ */
+export async function suggestCommands(
+  { kubeconfig, kubectl, namespace }: Target,
+  pluginDirectory: string,
+): Promise<string> {
+  // The `node` in the user's PATH may be too old, so the plugin runs on the one that npm scripts use.
+  const plugin = [process.execPath, join(root, 'src/cli/kubectl-plugin.ts')].map(shellQuote);
+  const script = `#!/bin/sh\nexec ${plugin.join(' ')} "$@"\n`;
+  await writeFile(join(pluginDirectory, 'kubectl-leasehold'), script, { mode: 0o755 });
+  const context = await runCommand(
+    kubectl,
+    'config',
+    'current-context',
+    '--kubeconfig',
+    kubeconfig,
+  );
+  const flags = `--context ${shellQuote(context.trim())} -n ${namespace}`;
+  return [
+    `export KUBECONFIG=${shellQuote(kubeconfig)}`,
+    `export PATH=${shellQuote(pluginDirectory)}:"$PATH"`,
+    `kubectl get pods ${flags} -L leasehold.dev/leader`,
+    `kubectl get leases ${flags}`,
+    `kubectl leasehold ls ${flags}`,
+    // The leader resigns at once, but its Pod serves for 20 more seconds.
+    `kubectl delete pod ${flags} -l leasehold.dev/leader --wait=false`,
+    `kubectl leasehold ls ${flags}`,
+  ]
+    .map((line) => `  ${line}`)
+    .join('\n');
+}
+
+function shellQuote(word: string): string {
+  return /^[\w./:@-]+$/.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`;
+}

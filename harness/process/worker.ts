@@ -1,0 +1,83 @@
+import { Child } from './child.ts';
+
+interface Call {
+  readonly id: number;
+  readonly name: string;
+  readonly argument: unknown;
+}
+
+interface Reply {
+  readonly id: number;
+  readonly result?: unknown;
+  readonly error?: string;
+}
+
+/** A program in a process of its own that is called by messages; see {@link serve}. */
+export class Worker {
+  readonly #child: Child<Reply, Call>;
+  readonly #waiting = new Map<number, (reply: Reply) => void>();
+  #calls = 0;
+
+  constructor(program: string, execArgv: string[], inherited: NodeJS.ProcessEnv) {
+    const settle = (reply: Reply): void => {
+      this.#waiting.get(reply.id)?.(reply);
+      this.#waiting.delete(reply.id);
+    };
+    this.#child = new Child(program, program, {}, settle, { inherited, execArgv });
+    void this.#child.died.then(({ errors }) => {
+      for (const id of this.#waiting.keys()) settle({ id, error: `the worker is gone: ${errors}` });
+    });
+  }
+
+  // The caller says what the function of that name returns.
+  async call<T = void>(name: string, argument?: unknown): Promise<T> {
+    if (!this.#child.running) throw new Error(`${name}: the worker is gone`);
+    this.#calls += 1;
+    const id = this.#calls;
+    const { promise, resolve } = Promise.withResolvers<Reply>();
+    this.#waiting.set(id, resolve);
+    this.#child.tell({ id, name, argument });
+    const { error, result } = await promise;
+    if (error !== undefined) throw new Error(`${name}: ${error}`);
+    return result as T;
+  }
+
+  get pid(): number {
+    return this.#child.pid;
+  }
+
+  /** Lets it end by itself, after its function `stop`. */
+  async stop(): Promise<void> {
+    if (this.#child.running) await this.call('stop');
+    await this.#child.died;
+  }
+
+  /** By SIGKILL: nothing is released. */
+  async kill(): Promise<void> {
+    this.#child.kill();
+    await this.#child.died;
+  }
+}
+
+type Functions = Record<string, (argument: never) => unknown> & { stop(): Promise<void> };
+
+/** In the worker: answers calls by name, until it was stopped or its caller is gone. */
+export function serve(functions: Functions): void {
+  process.on('disconnect', () => process.exit());
+  process.on('message', ({ id, name, argument }: Call) => {
+    const reply = (rest: Omit<Reply, 'id'>): void => {
+      process.send?.({ id, ...rest }, () => {
+        if (name === 'stop') process.exit();
+      });
+    };
+    void (async () => {
+      try {
+        const run = functions[name] as ((argument: unknown) => unknown) | undefined;
+        if (!run) throw new Error('no such function');
+        reply({ result: await run(argument) });
+      } catch (error) {
+        reply({ error: error instanceof Error ? (error.stack ?? error.message) : String(error) });
+      }
+    })();
+  });
+}

@@ -1,0 +1,35 @@
+import { seeded } from './random.ts';
+
+/** Random numbers that a seed repeats. */
+export class SeededRandom {
+  /** From 0 (included) to 1 (excluded). */
+  readonly next: () => number;
+
+  constructor(seed: number) {
+    this.next = seeded(seed);
+  }
+
+  between(least: number, most: number): number {
+    return least + this.next() * (most - least);
+  }
+
+  /** Whether something of this probability happens now. */
+  chance(probability: number): boolean {
+    return this.next() < probability;
+  }
+
+  pick<T>(from: readonly T[]): T {
+    return this.weighted(from.map((value) => [value, 1] as const));
+  }
+
+  weighted<T>(from: readonly (readonly [T, number])[]): T {
+    let left = this.next() * from.reduce((sum, [, weight]) => sum + weight, 0);
+    for (const [value, weight] of from) {
+      left -= weight;
+      if (left < 0) return value;
+    }
+    const last = from.at(-1);
+    if (!last) throw new RangeError('nothing to choose from');
+    return last[0];
+  }
+}

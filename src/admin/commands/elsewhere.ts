@@ -1,0 +1,112 @@
+import { isLeaseholdError } from '../../util/errors.ts';
+import type { Cluster } from '../../kube/cluster.ts';
+import { leaseName } from '../../protocol/lease-name.ts';
+import { ROLE_LABEL, type Lease } from '../../protocol/lease.ts';
+import type { Facts } from '../../inspect/facts.ts';
+import { nearNames } from '../../inspect/find.ts';
+import { listLeases } from '../../inspect/list.ts';
+import { Snapshot } from '../../inspect/snapshot.ts';
+import { isNamespaceMissing } from '../../inspect/surroundings.ts';
+import { collectionPath } from '../../kube/lease/lease-list.ts';
+import { SERVER_ROLE } from '../../lock-server/server/service-names.ts';
+import type { ClusterFlags } from '../../cli-runtime/connection-options.ts';
+import { cmd } from '../../cli-runtime/output/command-line.ts';
+import { printable, shellWord } from '../../cli-runtime/output/text.ts';
+import { say } from '../../cli-runtime/stderr.ts';
+
+const DEADLINE_MS = 3_000;
+const MOST = 3;
+
+/** A mistyped namespace looks like an empty one. Says nothing to a user who may not read the namespace. */
+export async function sayIfMissing(
+  { transport }: Pick<Cluster, 'transport'>,
+  namespace: string | undefined,
+): Promise<void> {
+  if (namespace === undefined || !(await isNamespaceMissing(transport, namespace))) return;
+  say(`namespace ${namespace} does not exist: check -n and the context`);
+}
+
+/** Suggests similar names of this kind in the namespace. Says nothing to a user who may not list Leases. */
+export async function sayNearNames(
+  name: string,
+  kind: Facts['kind'],
+  cluster: Pick<Cluster, 'transport' | 'clock' | 'namespace'>,
+): Promise<void> {
+  const all = await leasesIn(cluster);
+  const shown = new Snapshot(all, cluster.clock.wall()).withoutParts(all);
+  const names = nearNames(
+    shown.filter((one) => one.kind === kind),
+    name,
+  );
+  if (names.length > 0) say(`did you mean ${names.map(printable).join(', ')}?`);
+}
+
+/**
+ * Says which other namespaces have a Lease of the name that was not found. Says nothing to a user who may not list Leases of
+ * all namespaces. Sends one GET.
+ *
+ * @param words - the command without the flags of the cluster: the second word is the name
+ */
+export async function sayOtherNamespaces(
+  words: readonly string[],
+  { transport, namespace }: Pick<Cluster, 'transport' | 'namespace'>,
+): Promise<void> {
+  const [, name] = words;
+  if (name === undefined) return;
+  const outcome = await transport.request<{ readonly items?: readonly Lease[] }>({
+    method: 'GET',
+    path: collectionPath(undefined),
+    query: { fieldSelector: `metadata.name=${leaseName(name).lease}` },
+    deadline: DEADLINE_MS,
+  });
+  if (outcome.kind !== 'done') return;
+  const others = (outcome.body.items ?? [])
+    .map(({ metadata }) => metadata.namespace ?? '')
+    .filter((other) => other !== namespace);
+  for (const other of others.slice(0, MOST)) {
+    say(`namespace ${other} has one of that name: ${cmd`leasehold ${words} -n ${other}`}`);
+  }
+}
+
+/**
+ * Says where else a lock may be that was not found: in another namespace, on a lock server of this one, and in a Lease if a
+ * server was asked. Says nothing of lock servers to a user who may not list Leases.
+ *
+ * @param words - the command without the flags of the cluster, such as `describe order-17`
+ * @param known - Leases that were listed already
+ */
+export async function sayElsewhere(
+  words: readonly string[],
+  cluster: Pick<Cluster, 'transport' | 'clock' | 'namespace'>,
+  flags: ClusterFlags & { readonly server?: string },
+  known?: readonly Facts[],
+): Promise<void> {
+  const { server } = flags;
+  const { namespace } = cluster;
+  const command = cmd`leasehold ${words} -n ${namespace}`;
+  if (server === undefined) await sayOtherNamespaces(words, cluster);
+  else say(`perhaps it is in a Lease: ${command}`);
+  const all = known ?? (await leasesIn(cluster, `${ROLE_LABEL}=${SERVER_ROLE}`));
+  const others = all
+    .filter((one) => one.kind === 'server' && one.namespace === namespace && one.name !== server)
+    .map(({ name }) => name);
+  const [first] = others;
+  if (first === undefined) return;
+  const names = others.length === 1 ? '' : ` (${others.map(shellWord).join(', ')})`;
+  say(
+    `perhaps on ${server === undefined ? 'a' : 'another'} lock server${names}: ${cmd`leasehold ${words} -n ${namespace} --server ${first}`}`,
+  );
+}
+
+/** None if they cannot be listed. */
+async function leasesIn(
+  { transport, clock, namespace }: Pick<Cluster, 'transport' | 'clock' | 'namespace'>,
+  selector?: string,
+): Promise<readonly Facts[]> {
+  try {
+    return (await listLeases(transport, clock, { namespace, selector })).facts;
+  } catch (error) {
+    if (isLeaseholdError(error)) return [];
+    throw error;
+  }
+}

@@ -1,0 +1,187 @@
+import type { Cluster } from '../../kube/cluster.ts';
+import { foundBy } from '../../kube/status-error.ts';
+import { leaseName } from '../../protocol/lease-name.ts';
+import { lockDelayOf } from '../../protocol/lock-delay.ts';
+import { parseRecord } from '../../protocol/record.ts';
+import type { Facts } from '../../inspect/facts.ts';
+import { findNamed, isNamed, nearNames } from '../../inspect/find.ts';
+import { listSnapshot } from '../../inspect/list.ts';
+import { LiveView, type LiveViewListener } from '../../inspect/live-view.ts';
+import { ServerParts } from '../../inspect/server-view.ts';
+import { eventsOf } from '../../inspect/surroundings.ts';
+import type { Workshop } from '../../kube/lease/compare-and-swap.ts';
+import { listError } from '../../kube/lease/lease-list.ts';
+import { askToRelease } from '../../primitives/lock/release-request.ts';
+import {
+  findHolder,
+  holderIds,
+  isSilent,
+  releaseHolder,
+  tellHolder,
+  type Holder,
+} from '../repair/release-by-force.ts';
+import type { ClusterFlags } from '../../cli-runtime/connection-options.ts';
+import { sayElsewhere, sayIfMissing, sayNearNames } from './elsewhere.ts';
+import { refusePart } from './reject-partition.ts';
+import { cmd } from '../../cli-runtime/output/command-line.ts';
+import { counted } from '../../cli-runtime/output/mode-text.ts';
+import { printable } from '../../cli-runtime/output/text.ts';
+import { mayHoldFor, partyText, seconds } from './session-text.ts';
+import { say } from '../../cli-runtime/stderr.ts';
+import type { Locks, Loser } from './with-locks.ts';
+
+/** Locks in Leases, and what else is in Leases. */
+export function leaseLocks(cluster: Cluster, flags: ClusterFlags): Locks {
+  const { transport, clock } = cluster;
+  return {
+    async list({ allNamespaces, selector, kind, deadlocks }) {
+      const namespace = allNamespaces ? undefined : cluster.namespace;
+      const { snapshot, chosen } = await listSnapshot(transport, clock, { namespace, selector });
+      const ofLeasehold = snapshot.withoutParts(chosen).filter((one) => one.kind !== 'other');
+      const facts =
+        kind === 'all' ? chosen : ofLeasehold.filter((one) => (kind ?? one.kind) === one.kind);
+      return {
+        ...{ snapshot, facts },
+        async none() {
+          const ofKind = kind === 'all' ? 'Leases' : (kind ?? 'lock, election or session');
+          const where = namespace === undefined ? 'any namespace' : `namespace ${namespace}`;
+          const by = selector === undefined ? '' : ` has the labels ${selector}`;
+          say(`no ${deadlocks ? 'deadlock' : ofKind} in ${where}${by}`);
+          if (snapshot.facts.length === 0) await sayIfMissing(cluster, namespace);
+          if (kind !== 'lock' || allNamespaces) return;
+          await sayElsewhere(['ls'], cluster, flags, snapshot.facts);
+        },
+        end: () => 0,
+      };
+    },
+
+    async find(name) {
+      const { namespace } = cluster;
+      const { snapshot } = await listSnapshot(transport, clock, { namespace });
+      const facts = findNamed(snapshot.facts, name);
+      if (facts) {
+        return { snapshot, facts, events: () => eventsOf(transport, namespace, facts.lease) };
+      }
+      const names = nearNames(snapshot.withoutParts(snapshot.facts), name).map(printable);
+      const hint =
+        names.length === 0
+          ? 'a lock that nobody holds has no Lease'
+          : `did you mean ${names.join(', ')}?`;
+      say(`no lock, election or session ${printable(name)} in namespace ${namespace}; ${hint}`);
+      if (snapshot.facts.length === 0) await sayIfMissing(cluster, namespace);
+      await sayElsewhere(['describe', name], cluster, flags, snapshot.facts);
+      return undefined;
+    },
+
+    async follow({ name, allNamespaces, kind }, viewer, signal) {
+      const namespace = allNamespaces ? undefined : cluster.namespace;
+      const where = namespace === undefined ? 'all namespaces' : `namespace ${namespace}`;
+      const parts = new ServerParts();
+      const isMeant = (one: Named): boolean => name === undefined || isNamed(one, name);
+      const isShown = (one: Named): boolean =>
+        kind === 'all' || !parts.has(one) || (name !== undefined && isMeant(one));
+      const listener: LiveViewListener = {
+        received: (facts) => parts.see(facts),
+        changed(change) {
+          const does = change.session === name || change.process === name;
+          if (isShown(change) && (does || isMeant(change))) viewer.changed(change);
+        },
+        listed({ facts }) {
+          if (!viewer.hears(`${where}: ${summary(facts.filter(isShown))}`)) return;
+          if (facts.length === 0) void sayIfMissing(cluster, namespace);
+          if (name === undefined || facts.some(isMeant)) return;
+          void sayElsewhere(['watch', name], cluster, flags, facts);
+        },
+        stale: (failure) => viewer.fails(listError(failure, { namespace }, ['watch']).message),
+        resumed: () => void viewer.hears(where),
+      };
+      const deps = { requests: transport, clock, random: Math.random };
+      await new LiveView(deps, { namespace }, listener).run(signal);
+    },
+
+    async held(run, name, { attempt, ask, force }) {
+      const { workshop, namespace } = run;
+      await refusePart(workshop.api, name);
+      const { lease } = leaseName(name);
+      const { record, holder } = await findHolder(workshop, lease, attempt);
+      const held = record ? holderIds(record) : [];
+      return {
+        ...{ record, title: name, argument: [name] },
+        hearing:
+          'The holder sees the request at once if it watches the lock, which it does after a second.',
+        ask: (reason, holders) =>
+          askToRelease(
+            workshop,
+            lease,
+            reason,
+            holders.map(({ id }) => id),
+          ),
+        async attempts() {
+          const read = foundBy(await workshop.api.get(lease), `lock ${name}`);
+          return read ? holderIds(parseRecord(read.body)) : [];
+        },
+        holder: holder && {
+          ...holder,
+          warning: warning(holder, namespace),
+          take: () => take(run.workshop, name, holder),
+        },
+        nobody: !record
+          ? `lock ${name} is free: there is no Lease ${lease} in namespace ${namespace}; check the name and -n`
+          : held.length === 0
+            ? `nobody holds lock ${name}; the next waiter will take it`
+            : `no attempt ${attempt ?? ''} holds lock ${name}; it is held by ${held.join(', ')}`,
+        async elsewhere() {
+          await sayNearNames(name, 'lock', cluster);
+          const how = ask ? ['--ask'] : force ? ['--force'] : [];
+          await sayElsewhere(['release', name, ...how], cluster, flags);
+        },
+        note: async (notice) => record !== undefined && run.note(record.lease, notice),
+      };
+    },
+  };
+}
+
+type Named = Pick<Facts, 'namespace' | 'name' | 'lease'>;
+
+function summary(facts: readonly Facts[]): string {
+  return (['lock', 'election', 'session'] as const)
+    .map((kind) => counted(facts.filter((one) => one.kind === kind).length, kind))
+    .join(', ');
+}
+
+/** Explains what happens if the lock is taken from this holder. */
+function warning({ entry, session }: Holder, namespace: string): string {
+  if (session?.state === 'blank') {
+    const delay = entry ? lockDelayOf(entry) : 0;
+    const when = delay > 0 ? ` ${seconds(delay)} later, because of its lock-delay` : '';
+    return `Its session was revoked, so a waiter will free the lock${when}.`;
+  }
+  if (!entry || session?.state !== 'present') {
+    return 'It is unknown whether its process still runs. If it does, it continues beside the next holder, and only the fencing token protects what they write to.';
+  }
+  if (!isSilent(session)) {
+    return `WARNING: this is a steal. The holder renewed ${seconds(session.renewedAgo ?? 0)} ago, and may live. If so, it continues until it notices: at once if it watches the lock, else at its next renewal, within ${seconds(session.ttl / 3)}; later if it is paused or cut off. Until then two processes are at work, and only the fencing token protects what they write to.`;
+  }
+  const left = mayHoldFor(session);
+  const all = `To free all that it holds: ${cmd`leasehold revoke ${entry.session} -n ${namespace}`}`;
+  return left === 0
+    ? `Its process is dead, paused or cut off, and has lost its locks by its own clock. Waiters free them without help. ${all}`
+    : `Its process is dead, paused or cut off. If it is not dead, it may continue for another ${seconds(left)}, and only the fencing token protects what it and the next holder write to. ${all}`;
+}
+
+async function take(workshop: Workshop, name: string, holder: Holder): ReturnType<Loser['take']> {
+  const { id, entry, session } = holder;
+  const released = await releaseHolder(workshop, holder);
+  if (released.kind === 'released') {
+    const identity = session && 'identity' in session ? ` of ${session.identity}` : '';
+    const from = `attempt ${id}${entry ? `${identity} (session ${entry.session})` : ''}`;
+    const holderAsked = await tellHolder(workshop, holder);
+    return { ...released, result: released.kind, from, holderAsked };
+  }
+  const others = released.kind === 'gone' ? released.holders.map(partyText) : [];
+  const why =
+    released.kind === 'revived'
+      ? `the holder of lock ${name} was silent and renews again; run this again to take the lock anyway`
+      : `attempt ${id} does not hold lock ${name} any more; ${others.length === 0 ? 'nobody does' : `it is held by ${others.join(', ')}`}`;
+  return { result: released.kind, why };
+}

@@ -1,0 +1,48 @@
+import { Option, type Command } from 'commander';
+import { addClusterOptions, type ClusterFlags } from '../../cli-runtime/connection-options.ts';
+import { plainExitCodesHelp, type Meaning } from '../../cli-runtime/exit-codes.ts';
+import type { RepairWork } from './repair-run.ts';
+
+export interface RepairFlags extends ClusterFlags {
+  readonly yes?: true;
+  readonly dryRun?: true;
+  readonly output?: 'json';
+  /** Set by the dashboard, which asks in a dialog instead of in the terminal. */
+  readonly dialog?: (work: RepairWork) => Promise<number>;
+}
+
+/** In addition to those of all commands. */
+const EXIT_CODES: readonly Meaning[] = [
+  ['66', 'there is no Lease with this name'],
+  ['73', 'the Lease or the namespace cannot be used: it belongs to another program, or is missing'],
+  ['80', 'nothing was changed: not confirmed, or stdin is not a terminal and --yes is missing'],
+];
+
+/**
+ * Adds what all commands that repair something have.
+ *
+ * @param exitCodes - that only this one has
+ * @param load - imports what the command runs, which returns the exit code
+ */
+export function addRepair(
+  command: Command,
+  manual: string,
+  exitCodes: readonly Meaning[],
+  load: () => Promise<(name: string, flags: never) => Promise<number>>,
+): void {
+  command
+    .option('-y, --yes', 'do not ask')
+    .option('--dry-run', 'show what would be done, but do nothing')
+    .addOption(
+      new Option('-o, --output <format>', 'print the result for programs').choices([
+        'json',
+        'yaml',
+      ]),
+    );
+  addClusterOptions(command)
+    .addHelpText('after', manual + plainExitCodesHelp([...EXIT_CODES, ...exitCodes]))
+    .action(async (name: string, flags: RepairFlags) => {
+      const run = await load();
+      process.exitCode = await run(name, flags as never);
+    });
+}

@@ -1,0 +1,36 @@
+import { LeaseholdError } from '../../util/errors.ts';
+import { ROLE_LABEL } from '../../protocol/lease.ts';
+import { leaseApi, type LeaseApi } from '../../kube/lease/lease-api.ts';
+import { SERVER_ROLE, serviceNames } from '../../lock-server/server/service-names.ts';
+import { openCluster } from '../../cli-runtime/open-cluster.ts';
+import type { ClusterFlags } from '../../cli-runtime/connection-options.ts';
+
+const DEADLINE_MS = 3_000;
+const PART = /^(.+)\.server\.(?:members|shard-\d+)$/s;
+
+/**
+ * Refuses a lock by which the processes of a lock server divide their work: who takes it stops the server. Sends one GET if
+ * the name is such a name. If that fails, others will say why.
+ *
+ * @throws LeaseholdError `FOREIGN_LEASE`
+ */
+export async function refusePart(api: Pick<LeaseApi, 'get'>, lock: string): Promise<void> {
+  const [, server] = PART.exec(lock) ?? [];
+  if (server === undefined) return;
+  const read = await api.get(serviceNames(server).service);
+  if (read.kind !== 'done' || read.body.metadata.labels?.[ROLE_LABEL] !== SERVER_ROLE) return;
+  throw new LeaseholdError(
+    'FOREIGN_LEASE',
+    `lock ${lock} belongs to the processes of lock server ${server}, which divide their work by it: leave it to them`,
+  );
+}
+
+/** The same for a command that has no access to Leases yet. */
+export async function refusePartIn(flags: ClusterFlags, lock: string): Promise<void> {
+  const { transport, namespace } = await openCluster(flags);
+  try {
+    await refusePart(leaseApi(transport, namespace, DEADLINE_MS), lock);
+  } finally {
+    transport.close();
+  }
+}

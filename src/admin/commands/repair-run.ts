@@ -1,0 +1,199 @@
+import { createInterface } from 'node:readline/promises';
+import { isatty } from 'node:tty';
+import type { Cluster } from '../../kube/cluster.ts';
+import { LEASE_API_VERSION, type Lease } from '../../protocol/lease.ts';
+import type { Facts } from '../../inspect/facts.ts';
+import type { Workshop } from '../../kube/lease/compare-and-swap.ts';
+import { writeEvent, type Notice } from '../../kube/kubernetes-events.ts';
+import { leaseApi } from '../../kube/lease/lease-api.ts';
+import { listAllLeases } from '../../kube/lease/lease-list.ts';
+import { userName } from '../../kube/access-review.ts';
+import { errorOf } from '../../kube/status-error.ts';
+import type { ListLeases } from '../repair/revoke.ts';
+import { openCluster } from '../../cli-runtime/open-cluster.ts';
+import { EXIT } from '../../cli-runtime/exit-codes.ts';
+import { toType } from '../../cli-runtime/invocation.ts';
+import { exitCodeOfError } from '../../cli-runtime/exit-code-of.ts';
+import { jsonLines } from '../../cli-runtime/output/json.ts';
+import { print, printLines } from '../../cli-runtime/output/stdout.ts';
+import { printable } from '../../cli-runtime/output/text.ts';
+import { sayNearNames, sayOtherNamespaces } from './elsewhere.ts';
+import { say } from '../../cli-runtime/stderr.ts';
+import { wrapped } from '../../cli-runtime/output/wrapped.ts';
+import type { RepairFlags } from './options.ts';
+
+const DEADLINE_MS = 5_000;
+/** Fits into every terminal. */
+const COLUMNS = 79;
+
+/** What a repair does, or has done, for `-o json`. */
+type Result = Readonly<Record<string, unknown>>;
+
+/** One run of a command that repairs something. It shows the situation, asks, acts, and reports the result. */
+export class RepairRun {
+  readonly cluster: Cluster;
+  readonly namespace: string;
+  readonly workshop: Workshop;
+  readonly list: ListLeases;
+  readonly #flags: RepairFlags;
+  #shown: Result = {};
+  #user: string | undefined;
+
+  constructor(cluster: Cluster, flags: RepairFlags) {
+    const { transport, namespace, clock } = cluster;
+    this.cluster = cluster;
+    this.namespace = namespace;
+    this.workshop = { api: leaseApi(transport, namespace, DEADLINE_MS), clock };
+    this.list = async () => (await listAllLeases(transport, namespace)).leases;
+    this.#flags = flags;
+  }
+
+  /** Sets what each report contains: its kind, and what the user saw. */
+  about(kind: string, shown: Result): void {
+    this.#shown = { kind, namespace: this.namespace, ...shown };
+  }
+
+  /** Prints a line for people: on stderr if stdout is JSON. */
+  line(text = ''): void {
+    (this.#isJson ? process.stderr : process.stdout).write(`${printable(toType(text))}\n`);
+  }
+
+  /** Prints why nothing, or not everything, was done. */
+  complain(text: string): void {
+    say(printable(text));
+  }
+
+  /**
+   * Says that there is nothing to repair, which names are similar, and which other namespaces have that name.
+   *
+   * @param words - the command without the flags of the cluster
+   */
+  async notFound(
+    text: string,
+    kind: Facts['kind'],
+    words: readonly [command: string, name: string, ...string[]],
+  ): Promise<number> {
+    this.complain(text);
+    await sayNearNames(words[1], kind, this.cluster);
+    await sayOtherNamespaces(words, this.cluster);
+    return EXIT.noSuchName;
+  }
+
+  /** Says and reports why nothing was changed, as the state was not what the user saw. */
+  async unchanged(why: string, result: Result): Promise<number> {
+    this.complain(`nothing was changed: ${why}`);
+    await this.report(result);
+    return EXIT.unchanged;
+  }
+
+  /** Prints names and values in two columns. Adds the cluster, as the user may have several. */
+  facts(facts: readonly (readonly [name: string, text: string])[]): void {
+    const rows = [...facts, ['cluster', this.cluster.access.source] as const];
+    const width = Math.max(...rows.map(([name]) => name.length));
+    for (const [name, text] of rows) {
+      for (const [index, line] of wrapped(printable(text), COLUMNS - width - 4).entries()) {
+        this.line(`  ${(index === 0 ? name : '').padEnd(width)}  ${line}`);
+      }
+    }
+    this.line();
+  }
+
+  /** Prints what the user should consider before answering. */
+  paragraph(text: string): void {
+    for (const line of wrapped(text, COLUMNS)) this.line(line);
+    this.line();
+  }
+
+  /**
+   * Asks the user, unless an option has the answer.
+   *
+   * @returns the exit code if nothing is to be done; undefined if the user approves
+   */
+  async confirm(question: string): Promise<number | undefined> {
+    if (this.#flags.dryRun) {
+      this.line('Nothing was changed: this is a dry run.');
+      await this.report({ result: 'dry-run' });
+      return 0;
+    }
+    if (this.#flags.yes) return undefined;
+    const isThere = isatty(0);
+    if (isThere && (await saysYes(question))) return undefined;
+    const why = ': stdin is no terminal, so nobody can be asked; add --yes';
+    say(`nothing was changed${isThere ? '' : why}`);
+    await this.report({ result: 'declined' });
+    return EXIT.declined;
+  }
+
+  /** The reason that the user gives, known after {@link confirm}: a dialog asks for it together with its question. */
+  reason(given: string): string {
+    return given;
+  }
+
+  /** The API server's name of our user; undefined if it does not tell it. */
+  async user(): Promise<string | undefined> {
+    this.#user ??= await userName(this.cluster.transport);
+    return this.#user;
+  }
+
+  /** Writes a Kubernetes Event about the Lease. If that fails, it prints a message and returns false. */
+  async note(lease: Lease, notice: Notice): Promise<boolean> {
+    const { transport, clock, namespace } = this.cluster;
+    const { name, uid, resourceVersion } = lease.metadata;
+    const about = { apiVersion: LEASE_API_VERSION, kind: 'Lease', namespace, name, uid };
+    const subject = { ...about, resourceVersion };
+    const message = `${notice.message}; by ${(await this.user()) ?? 'somebody'}`;
+    const told = { ...notice, message };
+    const outcome = await writeEvent(transport, subject, told, clock.wall());
+    if (outcome.kind === 'done') return true;
+    const isForbidden = outcome.kind === 'refused' && outcome.status === 403;
+    const why = isForbidden
+      ? 'not permitted; the rule to add is { apiGroups: [""], resources: ["events"], verbs: ["create"] }'
+      : errorOf(outcome, 'write it').message;
+    this.complain(`it was done, but writing an Event about it failed: ${why}`);
+    return false;
+  }
+
+  async report(result: Result): Promise<void> {
+    if (this.#isJson) await printLines(jsonLines({ ...this.#shown, ...result }));
+  }
+
+  get #isJson(): boolean {
+    return this.#flags.output === 'json';
+  }
+}
+
+/** Asks on stderr, as a program may read stdout. Every answer but yes means no. */
+async function saysYes(question: string): Promise<boolean> {
+  // With `terminal: true`, readline would handle Ctrl-C. It should end the program.
+  const dialogue = createInterface({
+    input: process.stdin,
+    output: process.stderr,
+    terminal: false,
+  });
+  // The end of the input (Ctrl-D) leaves the question unanswered.
+  const closed = new Promise<string>((resolve) => dialogue.once('close', () => resolve('')));
+  try {
+    const answer = await Promise.race([dialogue.question(`${question} [y/N] `), closed]);
+    return /^y(es)?$/i.test(answer.trim());
+  } finally {
+    dialogue.close();
+  }
+}
+
+/** Returns the exit code. */
+export type RepairWork = (run: RepairRun) => Promise<number>;
+
+/** Opens the cluster that the flags name and runs `work`. */
+export async function repair(flags: RepairFlags, work: RepairWork): Promise<number> {
+  if (flags.dialog) return flags.dialog(work);
+  // If nobody reads stdout, the repair goes on.
+  process.stdout.on('error', () => undefined);
+  try {
+    return await work(new RepairRun(await openCluster(flags), flags));
+  } catch (error) {
+    return exitCodeOfError(error);
+  } finally {
+    // Wait until everything is written, as the program exits after this.
+    await print('');
+  }
+}

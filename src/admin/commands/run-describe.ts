@@ -1,0 +1,64 @@
+import { withoutLease } from '../../inspect/served.ts';
+import { hasRestarted, podsNow } from '../../inspect/surroundings.ts';
+import type { View } from '../../inspect/views.ts';
+import { checkDeadlocks } from '../doctor/check-stuck.ts';
+import type { ClusterFlags } from '../../cli-runtime/connection-options.ts';
+import { EXIT } from '../../cli-runtime/exit-codes.ts';
+import { openCluster } from '../../cli-runtime/open-cluster.ts';
+import { description } from '../output/description.ts';
+import { jsonLines } from '../../cli-runtime/output/json.ts';
+import { printLines } from '../../cli-runtime/output/stdout.ts';
+import { withLocks } from './with-locks.ts';
+
+export interface DescribeFlags extends ClusterFlags {
+  readonly output?: 'json';
+  readonly server?: string;
+}
+
+const MOST_EVENTS = 5;
+
+export async function describe(name: string, flags: DescribeFlags): Promise<number> {
+  const cluster = await openCluster(flags);
+  return withLocks(cluster, flags, { name: 'describe', lock: name }, async (locks) => {
+    const found = await locks.find(name);
+    if (!found) return EXIT.noSuchName;
+    const { snapshot, facts } = found;
+    const { at } = snapshot;
+    const view = snapshot.view(facts);
+    const [all, pods] = await Promise.all([
+      found.events(),
+      podsNow(cluster.transport, cluster.namespace, podsOf(view)),
+    ]);
+    const nodes = new Map([...pods].flatMap(([pod, { node }]) => (node ? [[pod, node]] : [])));
+    const restarted = snapshot.facts
+      .filter((one) => one.kind === 'session')
+      .filter((session) => {
+        const pod = pods.get(session.pod ?? '');
+        return pod !== undefined && hasRestarted(session, pod);
+      });
+    const deadlock = checkDeadlocks(snapshot).find(
+      ({ data }) => view.kind === 'Lock' && (data?.locks as string[]).includes(view.name),
+    );
+    const events = all?.slice(-MOST_EVENTS);
+    await printLines(
+      flags.output === 'json'
+        ? jsonLines({
+            ...withoutLease(view),
+            serverTime: new Date(at).toISOString(),
+            nodes: Object.fromEntries(nodes),
+            events: events ?? null,
+          })
+        : description(view, {
+            ...{ nodes, events, at, deadlock },
+            restarted: new Set(restarted.map(({ lease }) => lease)),
+          }),
+    );
+    return 0;
+  });
+}
+
+/** The Pods whose nodes are shown: those of holders, not of waiters. */
+function podsOf(view: View): string[] {
+  const holders = view.kind === 'Lock' ? view.holders : view.kind === 'Session' ? [view] : [];
+  return holders.flatMap(({ pod }) => pod ?? []);
+}

@@ -1,0 +1,158 @@
+import { randomBytes } from 'node:crypto';
+import { checkReason } from '../../protocol/metadata.ts';
+import { leaseName } from '../../protocol/lease-name.ts';
+import { isPaused, type ScheduleRecord } from '../../protocol/schedule.ts';
+import { pauseView } from '../../inspect/schedule-view.ts';
+import {
+  awaitRun,
+  findJob,
+  requestRun,
+  setPaused,
+  type ShownJob,
+} from '../../primitives/schedule/pause-and-trigger.ts';
+import { EXIT } from '../../cli-runtime/exit-codes.ts';
+import { cmd } from '../../cli-runtime/output/command-line.ts';
+import { pauseText } from '../output/schedule-lines.ts';
+import { durationText } from '../../cli-runtime/output/text.ts';
+import type { RepairFlags } from './options.ts';
+import { repair, type RepairRun } from './repair-run.ts';
+
+export interface PauseFlags extends RepairFlags {
+  readonly reason?: string;
+}
+
+/** `leasehold pause` and `leasehold resume`. */
+export function runPause(name: string, flags: PauseFlags, isPause: boolean): Promise<number> {
+  const { reason: given = '' } = flags;
+  checkReason(given);
+  return withJob(name, flags, async (run, { record, now }) => {
+    run.about(isPause ? 'Pause' : 'Resumption', {
+      job: name,
+      ...(isPause ? { reason: given } : {}),
+    });
+    const state = isPause ? 'paused' : 'not paused';
+    if (isPaused(record) === isPause) {
+      const paused = pauseText(pauseView(record));
+      run.line(
+        `Nothing was changed: job ${name} is ${state} already${paused === '' ? '' : `, ${paused}`}.`,
+      );
+      await run.report({ result: 'already' });
+      return 0;
+    }
+    show(run, name, { record, now });
+    run.paragraph(
+      isPause
+        ? 'Its processes skip its ticks until you resume it. A run that has begun goes on.'
+        : 'It runs at its next tick. Ticks that were skipped are not caught up.',
+    );
+    const declined = await run.confirm(isPause ? 'Pause it?' : 'Resume it?');
+    if (declined !== undefined) return declined;
+    const reason = run.reason(given);
+    const who = isPause ? { by: await run.user(), reason: reason || undefined } : undefined;
+    const change = await setPaused(run.workshop, record.lease.metadata.name, now(), who);
+    if (change === 'missing') return gone(run, name);
+    run.line(
+      isPause
+        ? `Job ${name} is paused. To resume it: ${cmd`leasehold resume ${name} -n ${run.namespace}`}`
+        : `Job ${name} is resumed. To run it now: ${cmd`leasehold trigger ${name} -n ${run.namespace}`}`,
+    );
+    const eventWritten = await run.note(record.lease, {
+      type: 'Normal',
+      reason: isPause ? 'Paused' : 'Resumed',
+      message: `the job was ${isPause ? 'paused' : 'resumed'} by leasehold ${isPause ? 'pause' : 'resume'}${reason === '' ? '' : `: ${reason}`}`,
+    });
+    await run.report({ result: isPause ? 'paused' : 'resumed', eventWritten });
+    return 0;
+  });
+}
+
+export function runTrigger(name: string, flags: RepairFlags): Promise<number> {
+  return withJob(name, flags, async (run, job) => {
+    const { record, now } = job;
+    const lease = record.lease.metadata.name;
+    run.about('Trigger', { job: name });
+    show(run, name, job);
+    run.paragraph(
+      record.run
+        ? 'One of its processes runs it once, when its present run has ended, but only if that is within a minute.'
+        : 'One of its processes runs it once, at once, outside of its schedule.',
+    );
+    const declined = await run.confirm('Run it?');
+    if (declined !== undefined) return declined;
+    const wanted = { id: randomBytes(6).toString('hex'), at: now() };
+    const request = await requestRun(run.workshop, lease, wanted);
+    if (!request) return gone(run, name);
+    const eventWritten = await run.note(record.lease, {
+      type: 'Normal',
+      reason: 'Triggered',
+      message: 'the job was triggered by leasehold trigger',
+    });
+    run.line('Its processes were asked; waiting until one has begun the run.');
+    const outcome = await awaitRun(run.workshop, lease, request);
+    if (outcome.kind === 'not-begun') {
+      run.complain(
+        `no process has begun the run within a minute, and none will: check whether one is up that runs job ${name} with a leasehold newer than 0.1.0, and whether another run goes on: ${cmd`leasehold describe ${name} -n ${run.namespace}`}`,
+      );
+      await run.report({ result: 'not-begun', eventWritten });
+      return EXIT.timeout;
+    }
+    const process = outcome.run?.process;
+    run.line(`Job ${name} runs${process === undefined ? '' : ` in ${process}`}.`);
+    await run.report({
+      result: 'began',
+      process: process ?? null,
+      tick: outcome.run ? new Date(outcome.run.tick).toISOString() : null,
+      eventWritten,
+    });
+    return 0;
+  });
+}
+
+function withJob(
+  name: string,
+  flags: RepairFlags,
+  act: (run: RepairRun, job: ShownJob) => Promise<number>,
+): Promise<number> {
+  return repair(flags, async (run) => {
+    const { lease } = leaseName(name);
+    const job = await findJob(run.workshop, lease);
+    if (job) return act(run, job);
+    return run.notFound(
+      `there is no job ${name}, so no Lease ${lease}, in namespace ${run.namespace}: check the name and -n`,
+      'schedule',
+      ['describe', name],
+    );
+  });
+}
+
+function show(run: RepairRun, name: string, { record, now }: ShownJob): void {
+  run.line(`Job ${name} in namespace ${run.namespace}`);
+  run.facts([
+    ['state', stateText(record, now())],
+    ['last run', lastText(record, now())],
+  ]);
+}
+
+function stateText(record: ScheduleRecord, now: number): string {
+  const { run } = record;
+  const states = [
+    ...(run ? [`runs for ${span(now - run.began)}, in ${run.process}`] : []),
+    ...(isPaused(record) ? [`paused ${pauseText(pauseView(record))}`.trimEnd()] : []),
+  ];
+  return states.length === 0 ? 'waits for its next tick' : states.join('; ');
+}
+
+function lastText({ last }: ScheduleRecord, now: number): string {
+  if (!last) return 'none yet';
+  return `${last.outcome}, ${span(now - last.began)} ago, in ${last.process}`;
+}
+
+async function gone(run: RepairRun, name: string): Promise<number> {
+  run.complain(`nothing was changed: the Lease of job ${name} was deleted meanwhile`);
+  await run.report({ result: 'missing' });
+  return EXIT.noSuchName;
+}
+
+function span(ms: number): string {
+  return durationText(Math.max(0, ms) / 1_000);
+}

@@ -1,0 +1,186 @@
+import { pause } from '../../util/clock.ts';
+import type { Entry } from '../../protocol/entry.ts';
+import { checkReason, metadataOf } from '../../protocol/metadata.ts';
+import { EXIT } from '../../cli-runtime/exit-codes.ts';
+import { cmd } from '../../cli-runtime/output/command-line.ts';
+import { counted } from '../../cli-runtime/output/mode-text.ts';
+import { repair, type RepairRun } from './repair-run.ts';
+import { partyText, sessionResult, sessionText } from './session-text.ts';
+import { withLocks, type HeldLock, type ReleaseFlags } from './with-locks.ts';
+
+const PATIENCE_MS = 5_000;
+const LOOK_EVERY_MS = 250;
+
+/** `leasehold release`: asks the holders, which decide themselves, or takes the lock from one of them. */
+export function release(name: string, flags: ReleaseFlags): Promise<number> {
+  checkReason(flags.reason ?? '');
+  const command = { name: 'release', lock: name, options: [flags.ask ? '--ask' : '--force'] };
+  return repair(flags, (run) =>
+    withLocks(run.cluster, flags, command, async (locks) => {
+      const lock = await locks.held(run, name, flags);
+      return flags.ask ? ask(run, name, lock, flags) : take(run, name, lock, flags);
+    }),
+  );
+}
+
+async function ask(
+  run: RepairRun,
+  name: string,
+  lock: HeldLock,
+  flags: ReleaseFlags,
+): Promise<number> {
+  const { reason: given = '', attempt, server } = flags;
+  const isMeant = (id: string): boolean => attempt === undefined || id === attempt;
+  const holders = (lock.record?.holders ?? []).filter(({ id }) => isMeant(id));
+  if (holders.length === 0) {
+    const unreadable = lock.record?.unreadableHolders.find(isMeant);
+    const by = attempt ? ` by ${attempt}` : '';
+    run.complain(
+      unreadable === undefined
+        ? `nobody holds lock ${lock.title}${by} in namespace ${run.namespace}`
+        : `nobody can be asked for lock ${name}: the annotation of its holder ${unreadable} cannot be read`,
+    );
+    return notHeld(lock);
+  }
+  run.line(`Lock ${lock.title} in namespace ${run.namespace}`);
+  run.facts([
+    ...holders.map((holder) => ['holder', holderText(holder)] as const),
+    ['reason', given === '' ? 'none' : given],
+  ]);
+  run.paragraph(
+    `${lock.hearing} It decides itself whether to release the lock. Programs that do not use 'releaseRequested' ignore the request.`,
+  );
+  const nothing = { result: 'gone', asked: [], kept: [] };
+  run.about('ReleaseRequest', { lock: name, server, reason: given, ...nothing });
+  const declined = await run.confirm('Ask for the lock?');
+  if (declined !== undefined) return declined;
+  const reason = run.reason(given);
+  const asked = await lock.ask(reason, holders);
+  if (asked.length === 0) {
+    return run.unchanged(`lock ${name} has another holder now, or is free`, {});
+  }
+  run.line(`Asked ${counted(asked.length, 'holder')} to release lock ${name}.`);
+  const eventWritten = await lock.note({
+    type: 'Normal',
+    reason: 'ReleaseRequested',
+    message: `attempt ${asked.join(', ')} was asked to release the lock${reason === '' ? '' : `: ${reason}`}`,
+  });
+  const kept = await keptBy(run, lock, asked).catch(() => null);
+  if (kept === null) run.line('Whether it was released is unknown.');
+  else if (kept.length === 0) run.line('It was released.');
+  else {
+    run.line(
+      `After ${String(PATIENCE_MS / 1_000)}s it is still held by ${kept.join(', ')}. What else you can do: ${cmd`leasehold describe ${lock.argument} -n ${run.namespace}`}`,
+    );
+  }
+  await run.report({ result: 'asked', asked, kept, eventWritten });
+  return 0;
+}
+
+/** Waits for some seconds until those who were asked have released the lock. Returns those that still hold it. */
+async function keptBy(
+  { workshop: { clock } }: RepairRun,
+  lock: HeldLock,
+  asked: readonly string[],
+): Promise<readonly string[]> {
+  const until = clock.now() + PATIENCE_MS;
+  for (;;) {
+    const present = await lock.attempts();
+    const kept = asked.filter((id) => present.includes(id));
+    if (kept.length === 0 || clock.now() >= until) return kept;
+    await pause(clock, LOOK_EVERY_MS);
+  }
+}
+
+async function take(
+  run: RepairRun,
+  name: string,
+  lock: HeldLock,
+  flags: ReleaseFlags,
+): Promise<number> {
+  const { record, holder } = lock;
+  if (!record || !holder) {
+    const several = record ? idsOf(record) : [];
+    if (flags.attempt === undefined && several.length > 1) {
+      run.complain(
+        `lock ${name} has several holders: choose one by --attempt ${several.join(' | ')}`,
+      );
+      return EXIT.usage;
+    }
+    run.complain(lock.nobody);
+    return notHeld(lock);
+  }
+  const { id, entry, session, warning } = holder;
+  const { queue, served } = record;
+  const [first] = queue;
+  const waiting = served?.waiting ?? queue.length;
+  const others = (served?.holding ?? idsOf(record).length) - 1;
+  const identity = (session && 'identity' in session && session.identity) || '(unknown)';
+  run.line(`Lock ${lock.title} in namespace ${run.namespace}`);
+  run.facts([
+    ['holder', `${identity}, attempt ${id}`],
+    ...(others > 0 ? [['beside', counted(others, 'other holder')] as const] : []),
+    ['session', `${entry ? `${entry.session}: ` : ''}${sessionText(session)}`],
+    [
+      'next',
+      first ? `${first.session}, attempt ${first.id} (${String(waiting)} waiting)` : 'nobody waits',
+    ],
+  ]);
+  run.paragraph(warning);
+  const { server } = flags;
+  run.about('Release', { lock: name, server, attempt: id, session: sessionResult(session) });
+  if (!flags.force) {
+    run.complain(
+      'nothing was changed: ask the holder for the lock by --ask; taking it is a steal, which needs --force',
+    );
+    await run.report({ result: 'declined' });
+    return EXIT.declined;
+  }
+  const declined = await run.confirm('Take the lock from it?');
+  if (declined !== undefined) return declined;
+  const taken = await holder.take();
+  const { result } = taken;
+  if (result !== 'released') return run.unchanged(taken.why, { result });
+  const { granted, deleted, confirmed, holderAsked, from } = taken;
+  const doubt = confirmed ? '' : ' (the answer was lost; the record shows it)';
+  const next =
+    granted.length > 0
+      ? `granted to ${granted.map(partyText).join(', ')}`
+      : deleted
+        ? 'nobody waited, so it is free'
+        : 'nobody was granted';
+  run.line(
+    others > 0
+      ? `Attempt ${id} does not hold lock ${name} any more${doubt}, others do; ${next}.`
+      : `Lock ${name} was released${doubt}; ${next}.`,
+  );
+  const eventWritten = await lock.note({
+    type: 'Warning',
+    reason: 'ReleasedByForce',
+    message: `${from} lost the lock by leasehold release --force; ${next}`,
+  });
+  await run.report({
+    result,
+    granted: granted.map((party) => ({ attempt: party.id, session: party.session })),
+    ...{ deleted, confirmed, holderAsked, eventWritten },
+  });
+  return 0;
+}
+
+/** @returns the exit code */
+async function notHeld(lock: HeldLock): Promise<number> {
+  if (lock.record) return EXIT.unchanged;
+  await lock.elsewhere();
+  return EXIT.noSuchName;
+}
+
+/** The attempts of all holders, including those that cannot be read. */
+function idsOf({ holders, unreadableHolders }: NonNullable<HeldLock['record']>): string[] {
+  return [...holders.map(({ id }) => id), ...unreadableHolders];
+}
+
+function holderText(holder: Entry): string {
+  const metadata = metadataOf(holder);
+  const said = metadata === undefined ? '' : `, ${JSON.stringify(metadata)}`;
+  return `${holder.session}, attempt ${holder.id}${said}`;
+}

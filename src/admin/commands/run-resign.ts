@@ -1,0 +1,165 @@
+import { milliseconds } from '../../util/duration.ts';
+import { isFree } from '../../protocol/election-lease.ts';
+import { RESIGN_ANNOTATION, type Lease } from '../../protocol/lease.ts';
+import { leaseName } from '../../protocol/lease-name.ts';
+import { renewedAtServer } from '../../protocol/session-lease.ts';
+import {
+  askToResign,
+  awaitResignation,
+  findLeader,
+  forceResign,
+  type ShownTerm,
+} from '../repair/resign.ts';
+import type { Notice } from '../../kube/kubernetes-events.ts';
+import { EXIT } from '../../cli-runtime/exit-codes.ts';
+import { cmd } from '../../cli-runtime/output/command-line.ts';
+import type { RepairFlags } from './options.ts';
+import { repair, type RepairRun } from './repair-run.ts';
+import { seconds } from './session-text.ts';
+
+export interface ResignFlags extends RepairFlags {
+  readonly to?: string;
+  readonly force?: true;
+  readonly timeout?: string;
+}
+
+/** How long to wait for the leader: the duration of its Lease, but at least this. */
+const SHORTEST_TIMEOUT_MS = 5_000;
+/** How long to wait for the next leader. Other candidates give a named one this much time. */
+const SUCCESSOR_MS = 3_000;
+/** The field manager of leasehold's own writes. */
+const MANAGER = 'leasehold';
+
+export function runResign(name: string, flags: ResignFlags): Promise<number> {
+  const timeout =
+    flags.timeout === undefined ? undefined : milliseconds(flags.timeout, '--timeout');
+  return repair(flags, async (run) => {
+    const term = await findLeader(run.workshop, leaseName(name).lease);
+    if (!term) {
+      const why = `there is no election ${name} in namespace ${run.namespace}`;
+      return run.notFound(why, 'election', ['resign', name]);
+    }
+    if (isFree(term.lease)) {
+      run.complain(`nobody leads election ${name}: there is nothing to do`);
+      return EXIT.unchanged;
+    }
+    return decide(run, name, term, flags, timeout);
+  });
+}
+
+async function decide(
+  run: RepairRun,
+  name: string,
+  term: ShownTerm,
+  flags: ResignFlags,
+  timeout: number | undefined,
+): Promise<number> {
+  const { force = false, to } = flags;
+  const { spec } = term.lease;
+  show(run, name, term, flags);
+  run.about('Resignation', {
+    election: name,
+    leader: spec?.holderIdentity,
+    transitions: spec?.leaseTransitions ?? 0,
+    forced: force,
+    to: to ?? null,
+  });
+  const declined = await run.confirm(force ? 'Take the Lease from it?' : 'Ask it to resign?');
+  if (declined !== undefined) return declined;
+  const asked = await (force ? forceResign : askToResign)(run.workshop, term, to);
+  if (asked.kind === 'over' && !asked.inDoubt) {
+    const why = `that term is over, and ${leaderText(asked.lease)}`;
+    return run.unchanged(why, { result: 'over', leaderNow: leaderOf(asked.lease) });
+  }
+  const eventWritten = await run.note(term.lease, notice(term, flags));
+  if (!force) run.line('It was asked to resign; waiting until its work has ended.');
+  const duration = (spec?.leaseDurationSeconds ?? 0) * 1_000;
+  const awaited = await awaitResignation(run.workshop, term, asked.lease ?? term.lease, {
+    timeout: timeout ?? Math.max(SHORTEST_TIMEOUT_MS, duration),
+    settle: SUCCESSOR_MS,
+  });
+  const old = spec?.holderIdentity ?? '';
+  if (awaited.kind === 'still-leads') {
+    await run.report({ result: awaited.kind, renewedSince: awaited.renewed, eventWritten });
+    const why = awaited.renewed
+      ? 'it has renewed since, so its work is still ending, or its library does not know the request'
+      : 'it has not renewed since, so it is paused or cut off, or dead and soon succeeded';
+    run.complain(
+      `${old} still leads election ${name}: ${why}. The request stands; to take it back: ${cmd`kubectl annotate lease ${term.lease.metadata.name} -n ${run.namespace} ${RESIGN_ANNOTATION}-`}`,
+    );
+    return EXIT.timeout;
+  }
+  const leaderNow = leaderOf(awaited.lease);
+  const leadsAgain = leaderNow === old;
+  const result = force && leadsAgain ? 'taken-back' : awaited.kind;
+  await run.report({ result, leaderNow, eventWritten });
+  if (force && leadsAgain) {
+    run.complain(`${old} took election ${name} right back`);
+    return EXIT.timeout;
+  }
+  run.line(
+    leadsAgain
+      ? `${old} resigned, and leads again: no other candidate was there in time.`
+      : `${old} does not lead any more; ${leaderText(awaited.lease)}.`,
+  );
+  return 0;
+}
+
+function show(run: RepairRun, name: string, term: ShownTerm, flags: ResignFlags): void {
+  const { lease, serverTime } = term;
+  const { spec } = lease;
+  const renewedAt = renewedAtServer(lease);
+  const renewed =
+    renewedAt === undefined || serverTime === undefined
+      ? 'unknown'
+      : `${seconds(Math.max(0, serverTime - renewedAt))} ago`;
+  const writer = writerOf(lease);
+  run.line(`Election ${name} in namespace ${run.namespace}`);
+  const rows: [string, string][] = [
+    ['leader', spec?.holderIdentity ?? ''],
+    ['since', spec?.acquireTime ?? 'unknown'],
+    ['renewed', `${renewed} (lasts ${String(spec?.leaseDurationSeconds ?? 0)}s)`],
+    ['renewed by', writer ?? 'unknown'],
+    ['in favour of', flags.to ?? 'anybody'],
+  ];
+  run.facts(rows);
+  run.paragraph(warning(writer, flags));
+}
+
+function warning(writer: string | undefined, flags: ResignFlags): string {
+  if (flags.force) {
+    return 'WARNING: the Lease is taken from a leader that does not know it. It may take it right back. If another candidate takes it, two may believe to lead until the old leader notices: with leasehold at its next renewal (2s by default), with client-go at its renew deadline (10s by default).';
+  }
+  const orderly =
+    'The leader sees the request at its next renewal, tells its work to stop, and resigns when that has ended.';
+  if (writer === undefined || writer === MANAGER) return orderly;
+  return `${orderly} NOTE: this Lease is renewed by ${writer}. Unless that uses leasehold it does not know such a request: restart it, or see --force.`;
+}
+
+/** The field manager of the last renewal. */
+function writerOf(lease: Lease): string | undefined {
+  const owner = lease.metadata.managedFields?.find((fields) => {
+    const spec = fields.fieldsV1?.['f:spec'];
+    return typeof spec === 'object' && spec !== null && 'f:renewTime' in spec;
+  });
+  return owner?.manager;
+}
+
+function notice({ lease }: ShownTerm, { force, to }: ResignFlags): Notice {
+  const leader = lease.spec?.holderIdentity ?? '';
+  const favour = to === undefined ? '' : ` in favour of ${to}`;
+  if (force) {
+    const message = `the Lease was taken from ${leader}${favour} by leasehold resign --force`;
+    return { type: 'Warning', reason: 'ResignedByForce', message };
+  }
+  const message = `${leader} was asked to resign${favour} by leasehold resign`;
+  return { type: 'Normal', reason: 'AskedToResign', message };
+}
+
+function leaderText(lease: Lease | undefined): string {
+  return `${leaderOf(lease) ?? 'nobody'} leads now`;
+}
+
+function leaderOf(lease: Lease | undefined): string | null {
+  return lease?.spec?.holderIdentity || null;
+}

@@ -1,0 +1,181 @@
+import { invalid } from '../../util/errors.ts';
+import { weightOf } from '../../protocol/mode.ts';
+import { isLimit, isPermits, type Resizing } from '../../protocol/permits.ts';
+import {
+  findSemaphore,
+  hasPermits,
+  resize,
+  type Resized,
+  type ShownSemaphore,
+} from '../../primitives/lock/resize.ts';
+import { counted } from '../../cli-runtime/output/mode-text.ts';
+import { refusePart } from './reject-partition.ts';
+import { cmd } from '../../cli-runtime/output/command-line.ts';
+import type { RepairFlags } from './options.ts';
+import { repair, type RepairRun } from './repair-run.ts';
+
+export interface ResizeFlags extends RepairFlags {
+  readonly permits: string;
+  readonly stated?: string;
+}
+
+export function runResize(name: string, flags: ResizeFlags): Promise<number> {
+  return repair(flags, async (run) => {
+    const permits = numberOf('--permits', flags.permits, 0);
+    const stated = flags.stated === undefined ? undefined : numberOf('--stated', flags.stated, 1);
+    await refusePart(run.workshop.api, name);
+    const semaphore = await findSemaphore(run.workshop, name, stated);
+    if (semaphore) return change(run, semaphore, permits);
+    return run.notFound(
+      `nobody holds or waits for permits of ${name}, so there is no Lease in namespace ${run.namespace}: check the name and -n, or add --stated N with the number that its programs state`,
+      'lock',
+      ['resize', name, '--permits', flags.permits],
+    );
+  });
+}
+
+async function change(run: RepairRun, semaphore: ShownSemaphore, permits: number): Promise<number> {
+  const { name, record, stated, limit } = semaphore;
+  run.about('Resizing', {
+    semaphore: name.original,
+    permits,
+    before: limit,
+    stated,
+    held: heldOf(semaphore),
+  });
+  if (hasPermits(record, stated, permits)) {
+    run.line(already(semaphore));
+    await run.report({ result: 'already' });
+    return 0;
+  }
+  show(run, semaphore, permits);
+  const declined = await run.confirm(`Change it to ${counted(permits, 'permit')}?`);
+  if (declined !== undefined) return declined;
+  const resized = await resize(run.workshop, semaphore, permits);
+  if (resized.kind === 'already') {
+    run.line(already({ ...semaphore, limit: permits }));
+    await run.report({ result: 'already' });
+    return 0;
+  }
+  if (resized.kind !== 'resized') {
+    return run.unchanged(changed(name.original, resized.resized), { result: resized.kind });
+  }
+  run.line(done(semaphore, permits, resized));
+  const eventWritten = await run.note(resized.lease, {
+    type: 'Normal',
+    reason: 'Resized',
+    message: `from ${String(limit)} to ${counted(permits, 'permit')} by leasehold resize; its programs state ${String(stated)}`,
+  });
+  const { created, deleted, confirmed } = resized;
+  await run.report({ result: 'resized', created, deleted, confirmed, eventWritten });
+  return 0;
+}
+
+function show(run: RepairRun, semaphore: ShownSemaphore, permits: number): void {
+  const { name, record, stated, limit } = semaphore;
+  const back = cmd`leasehold resize ${name.original} --permits ${String(limit)} -n ${run.namespace}`;
+  run.line(`Semaphore ${name.original} in namespace ${run.namespace}`);
+  const byHolders = record?.holders.length === 1 ? 'holder' : 'holders';
+  run.facts([
+    ['permits', `${String(limit)} now, ${String(permits)} after this`],
+    ['stated', `${String(stated)} by its programs`],
+    [
+      'held',
+      record
+        ? `${String(heldOf(semaphore))} by ${String(record.holders.length)} ${byHolders}`
+        : 'none: there is no Lease yet',
+    ],
+    ['queue', queueText(semaphore)],
+    ['back', back],
+  ]);
+  for (const text of consequences(semaphore, permits)) run.paragraph(text);
+}
+
+function queueText({ record }: ShownSemaphore): string {
+  const [first] = record?.queue ?? [];
+  if (!record || !first) return 'nobody waits';
+  return `${String(record.queue.length)} waiting, the first for ${counted(first.weight, 'permit')}`;
+}
+
+function consequences(semaphore: ShownSemaphore, permits: number): string[] {
+  const { record, stated, limit } = semaphore;
+  const texts: string[] = [];
+  const held = heldOf(semaphore);
+  if (permits === 0) {
+    texts.push(
+      'Nobody is let in any more until the number is raised. Nothing is taken from those who hold.',
+    );
+  } else if (permits < limit) {
+    const wait =
+      held > permits ? `: ${String(held)} are held, so nobody is let in until fewer are` : '';
+    texts.push(`Nothing is taken from those who hold${wait}.`);
+  } else if (record && record.queue.length > 0) {
+    texts.push('Waiters are admitted in the order of the queue, as far as there is room.');
+  }
+  const large = record?.queue.find(({ of, weight }) => of === stated && weight > permits);
+  if (large && permits > 0) {
+    texts.push(
+      `WARNING: ${large.session} waits for ${counted(large.weight, 'permit')}, more than there will be: it waits until the number is raised, and so do all waiters behind it.`,
+    );
+  }
+  const entries = record ? [...record.holders, ...record.queue] : [];
+  if (entries.length > 0 && !entries.some(({ of }) => of === stated)) {
+    texts.push(
+      `No holder or waiter states ${String(stated)}. The change counts only for programs that do.`,
+    );
+  }
+  const other = record?.resized;
+  if (entries.length === 0 && other?.stated === stated) {
+    texts.push(
+      `The change counts only for programs that state ${String(stated)}, as they did at the last change. Nobody uses it now: if they state another number, add --stated with that.`,
+    );
+  }
+  if (other && other.stated !== stated && permits !== stated) {
+    texts.push(
+      `This replaces another change: ${counted(other.limit, 'permit')} for programs that state ${String(other.stated)}.`,
+    );
+  }
+  if (permits === stated) {
+    texts.push('Its Lease is then deleted as soon as nobody uses it.');
+  } else {
+    texts.push('Its Lease exists until the change is cancelled, even if nobody uses it.');
+  }
+  return texts;
+}
+
+function done(
+  { name, stated }: ShownSemaphore,
+  permits: number,
+  { deleted, confirmed }: Extract<Resized, { kind: 'resized' }>,
+): string {
+  const doubt = confirmed ? '' : ' (the answer was lost; the record shows it)';
+  const rest = deleted
+    ? 'its programs state that, and nobody uses it, so its Lease was deleted'
+    : permits === stated
+      ? 'as its programs state'
+      : `its programs state ${String(stated)}`;
+  return `Semaphore ${name.original} has ${counted(permits, 'permit')} now${doubt}; ${rest}.`;
+}
+
+function already({ name, limit, stated }: ShownSemaphore): string {
+  const why = limit === stated ? 'as its programs state' : `its programs state ${String(stated)}`;
+  return `Nothing was changed: semaphore ${name.original} has ${counted(limit, 'permit')} already, ${why}.`;
+}
+
+function changed(name: string, resized: Resizing | undefined): string {
+  const now = resized
+    ? `it was changed to ${counted(resized.limit, 'permit')} for programs that state ${String(resized.stated)}`
+    : 'a change was cancelled';
+  return `somebody else has changed semaphore ${name} meanwhile: ${now}; check it, and run this again`;
+}
+
+/** Permits in use by all holders, whatever number their programs state. */
+function heldOf({ record }: ShownSemaphore): number {
+  return weightOf(record?.holders ?? []);
+}
+
+function numberOf(option: string, text: string, least: 0 | 1): number {
+  const value = /^[0-9]+$/.test(text) ? Number(text) : Number.NaN;
+  if (least === 0 ? isLimit(value) : isPermits(value)) return value;
+  throw invalid(`${option} must be a number from ${String(least)} to 1000000, not ${text}`);
+}

@@ -1,0 +1,226 @@
+import { textOf } from '../../util/errors.ts';
+import { NAME_ANNOTATION, ROLE_LABEL, type Lease } from '../../protocol/lease.ts';
+import { lockDelayOf } from '../../protocol/lock-delay.ts';
+import { isSilent } from '../repair/release-by-force.ts';
+import {
+  bury,
+  locksOf,
+  revoke,
+  settleLocks,
+  type SettledLock,
+} from '../repair/revoke.ts';
+import {
+  observationTime,
+  observeSession,
+  readSession,
+  type PresentSession,
+} from '../../session/session-state.ts';
+import { EXIT } from '../../cli-runtime/exit-codes.ts';
+import { listed } from '../../cli-runtime/output/text.ts';
+import type { RepairFlags } from './options.ts';
+import { repair, type RepairRun } from './repair-run.ts';
+import { mayHoldFor, seconds, sessionResult, sessionText } from './session-text.ts';
+
+export interface RevokeFlags extends RepairFlags {
+  readonly now?: true;
+}
+
+/** What the user saw before deciding. */
+interface Shown {
+  readonly session: PresentSession;
+  readonly name: string;
+  readonly uid: string;
+  /** Whether the session was observed for as long as a renewal takes, and has renewed meanwhile. */
+  readonly isObserved: boolean;
+  readonly renewed: boolean;
+  readonly isAlive: boolean;
+  /** Names of locks. */
+  readonly holds: readonly string[];
+  readonly waitsFor: readonly string[];
+}
+
+const MOST_NAMES = 20;
+
+export function runRevoke(name: string, flags: RevokeFlags): Promise<number> {
+  return repair(flags, async (run) => {
+    const first = await readSession(run.workshop, name);
+    if (first.state === 'missing') {
+      const why = `there is no session ${name} in namespace ${run.namespace}`;
+      return run.notFound(why, 'session', ['revoke', name]);
+    }
+    if (first.state === 'foreign') return foreign(run, name);
+    const found = await look(run, first, first.state === 'present' && !flags.now);
+    if (found) return decide(run, found);
+    run.complain(`session ${name} ended meanwhile; nothing was changed`);
+    return EXIT.unchanged;
+  });
+}
+
+/** Gives the session time to renew, and finds the locks that name it. */
+async function look(
+  run: RepairRun,
+  first: PresentSession,
+  isObserved: boolean,
+): Promise<Shown | undefined> {
+  if (isObserved) {
+    const most = seconds(observationTime(first));
+    run.complain(
+      `checking for up to ${most} whether it renews. If its process has surely ended, add --now`,
+    );
+  }
+  const { session, renewed } = isObserved
+    ? await observeSession(run.workshop, first)
+    : { session: first, renewed: false };
+  if (!('lease' in session)) return undefined;
+  const { name, uid = '' } = session.lease.metadata;
+  const involved = await locksOf(run.list, { name, uid });
+  const named = (how: 'holds' | 'waits'): string[] =>
+    involved.filter((one) => one[how].length > 0).map(({ record }) => nameOf(record.lease));
+  const isAlive = session.state === 'present' && (isObserved ? renewed : !isSilent(session));
+  return {
+    ...{ session, name, uid, isObserved, renewed, isAlive },
+    ...{ holds: named('holds'), waitsFor: named('waits') },
+  };
+}
+
+async function decide(run: RepairRun, shown: Shown): Promise<number> {
+  const { session, name, uid, renewed, isAlive, holds, waitsFor } = shown;
+  show(run, shown);
+  run.about('Revocation', {
+    session: sessionResult(session),
+    seenRenewing: renewed,
+    ...{ holds, waitsFor },
+  });
+  const declined = await run.confirm(
+    session.state === 'blank' ? 'Free its remaining locks?' : 'Revoke it?',
+  );
+  if (declined !== undefined) return declined;
+  const revoked = await revoke(run.workshop, session, isAlive);
+  if (revoked.kind === 'gone' || revoked.kind === 'revived') {
+    const why =
+      revoked.kind === 'gone'
+        ? 'ended by itself meanwhile'
+        : 'was silent and renews again, so its process lives; run this again to revoke it anyway';
+    return run.unchanged(`session ${name} ${why}`, { result: revoked.kind });
+  }
+  if (revoked.kind === 'revoked') run.line(`Session ${name} was revoked.`);
+  const settled = await settleLocks(run.workshop, run.list, { name, uid });
+  for (const lock of settled) run.line(`  ${nameOf(lock.lease)}: ${settledText(name, lock)}`);
+  // Waiters notice a blank session at once, and locks that they have settled are not in our list.
+  const ours = new Set(settled.map(({ lease }) => nameOf(lease)));
+  for (const lock of holds) if (!ours.has(lock)) run.line(`  ${lock}: passed on by a waiter`);
+  const failed = settled.filter(({ error }) => error !== undefined);
+  const isLeft = settled.some((lock) => isHeldBy(name, lock));
+  const deleted = failed.length === 0 && !isLeft && (await buryIfOld(run, session, revoked.lease));
+  const didSomething = revoked.kind === 'revoked' || settled.length > 0 || deleted;
+  const eventWritten = didSomething && (await note(run, session, settled));
+  await run.report({
+    result: revoked.kind,
+    settled: settled.map((lock) => ({
+      lock: nameOf(lock.lease),
+      held: lock.held,
+      holders: lock.holders.map(({ id, session: holder }) => ({ attempt: id, session: holder })),
+      deleted: lock.deleted,
+      ...(lock.error === undefined ? {} : { error: textOf(lock.error) }),
+    })),
+    deleted,
+    eventWritten,
+  });
+  return failed.length === 0 ? 0 : EXIT.internal;
+}
+
+async function foreign(run: RepairRun, name: string): Promise<number> {
+  const read = await run.workshop.api.get(name);
+  const role = read.kind === 'done' ? read.body.metadata.labels?.[ROLE_LABEL] : undefined;
+  const hint =
+    role === 'lock'
+      ? `it is a lock: see 'leasehold release', or name the session that holds it`
+      : `it has no label ${ROLE_LABEL}=session; for an election see 'leasehold resign'`;
+  run.complain(`Lease ${name} is not a session, so nothing was changed: ${hint}`);
+  return EXIT.unusable;
+}
+
+function show(run: RepairRun, shown: Shown): void {
+  const { session, name, renewed, isAlive, holds, waitsFor } = shown;
+  run.line(`Session ${name} in namespace ${run.namespace}`);
+  run.facts([
+    ['process', session.identity === '' ? '(revoked)' : session.identity],
+    ['began', session.lease.metadata.creationTimestamp ?? ''],
+    ['state', renewed ? 'renews: seen just now' : sessionText(session, !isAlive)],
+    ['holds', listed(holds, MOST_NAMES)],
+    ['waits for', listed(waitsFor, MOST_NAMES)],
+  ]);
+  run.paragraph(warning(shown));
+}
+
+function warning({ session, isAlive, isObserved }: Shown): string {
+  if (session.state === 'blank') {
+    return 'It was revoked before. This frees its remaining locks.';
+  }
+  if (isAlive) {
+    const lives = isObserved
+      ? 'its process lives. It'
+      : `its process renewed ${seconds(session.renewedAgo ?? 0)} ago, and may live. Then it`;
+    return `WARNING: ${lives} loses all of its locks at its next renewal, within ${seconds(session.ttl / 3)}, and until then continues beside the next holders: only the fencing token protects what they write to. If you can, end the process instead: then it releases its locks.`;
+  }
+  const left = mayHoldFor(session);
+  return left === 0
+    ? 'Its process is dead, paused or cut off, and has lost its locks by its own clock. They become free at once, or after their lock-delay.'
+    : `It does not renew. If its process is paused or cut off and not dead, it may rely on its locks for another ${seconds(left)}. Until then only the fencing token protects what they write to.`;
+}
+
+function settledText(name: string, { held, holders, deleted, error }: SettledLock): string {
+  if (error !== undefined) return `not settled (${textOf(error)}); a waiter will do that`;
+  if (!held) return 'does not wait any more';
+  if (deleted) return 'free, as nobody waits';
+  const left = holders.find(({ session }) => session === name);
+  if (!left) return `now held by ${holders.map(({ session }) => session).join(', ')}`;
+  const delay = lockDelayOf(left);
+  return delay > 0
+    ? `stays taken for its lock-delay of ${seconds(delay)}, measured by waiters`
+    : 'left as it is: a newer version of leasehold wrote the entry';
+}
+
+/** Deletes a session that has been blank for a TTL, as nobody needs it any more. */
+async function buryIfOld(run: RepairRun, shown: PresentSession, lease: Lease): Promise<boolean> {
+  const isOld = shown.state === 'blank' && (shown.renewedAgo ?? 0) > shown.ttl;
+  const deleted = isOld && (await bury(run.workshop, lease));
+  if (deleted) run.line(`  The Lease of session ${lease.metadata.name} was deleted.`);
+  return deleted;
+}
+
+async function note(
+  run: RepairRun,
+  session: PresentSession,
+  settled: readonly SettledLock[],
+): Promise<boolean> {
+  const { name } = session.lease.metadata;
+  const locks = settled.filter(
+    (lock) => lock.held && lock.error === undefined && !isHeldBy(name, lock),
+  );
+  const freed = listed(
+    locks.map(({ lease }) => nameOf(lease)),
+    MOST_NAMES,
+  );
+  const written = [
+    await run.note(session.lease, {
+      type: 'Warning',
+      reason: 'SessionRevoked',
+      message: `session of ${session.identity || 'a revoked process'} was revoked by leasehold revoke; freed: ${freed}`,
+    }),
+  ];
+  for (const { lease, holders } of written[0] ? locks.slice(0, MOST_NAMES) : []) {
+    const to = holders.map((entry) => entry.session).join(', ');
+    const message = `its holder's session ${name} was revoked by leasehold revoke; ${to === '' ? 'nobody waited' : `now held by ${to}`}`;
+    written.push(await run.note(lease, { type: 'Warning', reason: 'HolderRevoked', message }));
+  }
+  return written.every(Boolean);
+}
+
+function isHeldBy(name: string, { holders }: SettledLock): boolean {
+  return holders.some(({ session }) => session === name);
+}
+
+function nameOf(lease: Lease): string {
+  return lease.metadata.annotations?.[NAME_ANNOTATION] ?? lease.metadata.name;
+}

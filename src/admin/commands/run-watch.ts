@@ -1,0 +1,44 @@
+import { untilOver } from '../../util/abort.ts';
+import { withoutLease } from '../../inspect/served.ts';
+import { Failure } from '../../cli-runtime/exit-code-of.ts';
+import { EXIT, exitCodeOfSignal } from '../../cli-runtime/exit-codes.ts';
+import { openCluster } from '../../cli-runtime/open-cluster.ts';
+import { changeLine } from '../output/change-line.ts';
+import { jsonLine } from '../../cli-runtime/output/json.ts';
+import { print } from '../../cli-runtime/output/stdout.ts';
+import type { SignalHandling } from '../../cli-runtime/signal-receiver.ts';
+import { say } from '../../cli-runtime/stderr.ts';
+import { withLocks, type Viewer, type WatchFlags } from './with-locks.ts';
+
+export async function watch(flags: WatchFlags, signals: SignalHandling): Promise<number> {
+  const { name, output, server, allNamespaces = false } = flags;
+  if (server !== undefined && name === undefined) {
+    const why = 'name the lock: of a lock server, one lock is watched at a time';
+    throw new Failure(EXIT.usage, why);
+  }
+  const cluster = await untilOver(openCluster(flags), signals.waiting);
+  let state: 'new' | 'hears' | 'fails' = 'new';
+  const viewer: Viewer = {
+    changed(change) {
+      const line =
+        output === 'json'
+          ? jsonLine(withoutLease(change))
+          : changeLine(change, { namespaces: allNamespaces });
+      void print(`${line}\n`);
+    },
+    hears(what) {
+      const before = state;
+      state = 'hears';
+      if (before !== 'hears') say(before === 'new' ? `watching ${what}` : 'watching again');
+      return before === 'new';
+    },
+    fails(why) {
+      if (state === 'hears') say(`${why}; trying again`);
+      state = 'fails';
+    },
+  };
+  return withLocks(cluster, flags, { name: 'watch', lock: name }, async (locks) => {
+    await locks.follow(flags, viewer, signals.waiting);
+    return exitCodeOfSignal(signals.received ?? 'SIGINT');
+  });
+}

@@ -1,0 +1,299 @@
+import { pause } from '../../util/clock.ts';
+import { isLeaseholdError } from '../../util/errors.ts';
+import type { Cluster } from '../../kube/cluster.ts';
+import { foundBy } from '../../kube/status-error.ts';
+import { leaseName } from '../../protocol/lease-name.ts';
+import { parseRecord } from '../../protocol/record.ts';
+import type { Entry } from '../../protocol/entry.ts';
+import { ChangeTracker } from '../../inspect/changes.ts';
+import type { LockFacts, SessionFacts } from '../../inspect/facts.ts';
+import { listLeases } from '../../inspect/list.ts';
+import {
+  attemptOf,
+  endedMeanwhile,
+  entriesOf,
+  factsOfServed,
+  findServed,
+  keyOf,
+  listServed,
+  snapshotOfServed,
+  unreadSession,
+} from '../../inspect/served.ts';
+import type { Snapshot } from '../../inspect/snapshot.ts';
+import { eventsOf } from '../../inspect/surroundings.ts';
+import { leaseApi } from '../../kube/lease/lease-api.ts';
+import type { LockServer } from '../../lock-server/client/lock-server.ts';
+import { PARTITIONS, partitionOf } from '../../lock-server/server/messages.ts';
+import type { ToldLock } from '../../lock-server/server/questions.ts';
+import { membersOf, serviceNames } from '../../lock-server/server/service-names.ts';
+import { readSession } from '../../session/session-state.ts';
+import { openForServers, type ClusterFlags } from '../../cli-runtime/connection-options.ts';
+import { EXIT } from '../../cli-runtime/exit-codes.ts';
+import { sayElsewhere } from './elsewhere.ts';
+import { podOf } from '../../cli-runtime/pod-of.ts';
+import { cmd } from '../../cli-runtime/output/command-line.ts';
+import { counted } from '../../cli-runtime/output/mode-text.ts';
+import { serverPods } from '../output/server-pods.ts';
+import { serverTroubles } from '../output/server-problems.ts';
+import { printable } from '../../cli-runtime/output/text.ts';
+import { say } from '../../cli-runtime/stderr.ts';
+import type { Command, Locks, Loser } from './with-locks.ts';
+
+const DEADLINE_MS = 3_000;
+const SESSIONS = 'leasehold.dev/role=session';
+const WATCH_EVERY_MS = 1_000;
+/** More would flood a terminal. */
+const MOST_IN_TERMINAL = 500;
+
+/**
+ * Lets `work` use the locks of a lock server. Connects as an application does: with a session of its own.
+ * If the servers cannot be reached from here, it names the command to run in a Pod.
+ *
+ * @returns the exit code
+ */
+export async function withServer(
+  cluster: Cluster,
+  flags: ClusterFlags & { readonly server: string },
+  { name: command, lock, options = [] }: Command,
+  work: (locks: Locks) => Promise<number>,
+): Promise<number> {
+  const { server: name } = flags;
+  const { transport, namespace } = cluster;
+  const api = leaseApi(transport, namespace, DEADLINE_MS);
+  const { service } = serviceNames(name);
+  if (!foundBy(await api.get(service), `lock server ${name}`)) {
+    say(
+      `no lock server ${printable(name)} in namespace ${namespace}; to list them: ${cmd`leasehold ls --kind server -n ${namespace}`}`,
+    );
+    return EXIT.noSuchName;
+  }
+  const group = foundBy(await api.get(leaseName(membersOf(name)).lease), `lock server ${name}`);
+  const members = group ? parseRecord(group.body).holders : [];
+  if (members.length === 0) {
+    say(
+      `no server of ${printable(name)} runs; see why its Pods do not: ${serverPods(name, namespace).show}`,
+    );
+    return EXIT.unreachable;
+  }
+  await using leasehold = await openForServers(flags);
+  const server = leasehold.server(name);
+  const { servers, partitions } = await server.reach(lock);
+  const isThere =
+    lock === undefined ? partitions.length > 0 : partitions.includes(partitionOf(lock));
+  if (isThere) return await work(servedLocks(cluster, flags, server, partitions));
+  const troubles = servers.filter(({ trouble }) => trouble !== undefined);
+  const pod = await podOf(
+    cluster,
+    members.map(({ session }) => session),
+  );
+  const words = [command, ...(lock === undefined ? [] : [lock]), '--server', name, ...options];
+  const inPod = pod && cmd`kubectl exec ${pod} -n ${namespace} -- leasehold ${words}`;
+  // Before the client closes, which takes a moment.
+  say(printable(unreachable(name, troubles, inPod)));
+  return EXIT.unreachable;
+}
+
+function unreachable(
+  name: string,
+  troubles: readonly { readonly address: string; readonly trouble: string | undefined }[],
+  inPod: string | undefined,
+): string {
+  if (troubles.length === 0) {
+    return `the servers of ${name} are taking over from one that has ended: run this again in some seconds`;
+  }
+  const why = serverTroubles(troubles).join('; ');
+  const command = inPod ? `: ${inPod}` : '';
+  return `${name} cannot be reached from here (${why}); from outside of a cluster its Pods often cannot: then run this in a Pod${command}`;
+}
+
+/** @param partitions - parts of the locks for which a server answers */
+function servedLocks(
+  cluster: Cluster,
+  flags: ClusterFlags,
+  server: LockServer,
+  partitions: readonly number[],
+): Locks {
+  const { transport, clock, namespace } = cluster;
+  const printableName = printable(server.name);
+  const place = `server ${printableName}`;
+  /** With these begin Events about one lock, as they are all about the Lease of the server. */
+  const about = (name: string): string => `lock ${JSON.stringify(name)}: `;
+  const { service } = serviceNames(server.name);
+  return {
+    async list({ output }) {
+      const most = process.stdout.isTTY && output !== 'json' ? MOST_IN_TERMINAL : Infinity;
+      const { told, total, recovering } = await listServed(server, partitions, most);
+      const { snapshot, locks } = await snapshotOf(cluster, server, told);
+      const missing = PARTITIONS - partitions.length;
+      const parts = (count: number): string =>
+        `${counted(count, 'part')} of ${String(PARTITIONS)} of ${printableName}`;
+      return {
+        ...{ snapshot, facts: locks },
+        async none() {
+          say(`nobody holds a lock of ${place} in namespace ${namespace}`);
+          await sayElsewhere(['ls'], cluster, flags);
+        },
+        end() {
+          if (locks.length < total && most !== Infinity) {
+            say(
+              `these are the first ${String(locks.length)} of ${String(total)} locks; for all of them: ${cmd`leasehold ls --server ${server.name} -n ${namespace}`} | less`,
+            );
+          }
+          if (recovering.length > 0) {
+            say(
+              `${parts(recovering.length)} changed servers a moment ago: locks may be missing above, run this again`,
+            );
+          }
+          if (missing === 0) return 0;
+          say(
+            `${parts(missing)} cannot be asked: no server has taken over yet, or it cannot be reached from here. Their locks are missing above`,
+          );
+          return EXIT.unreachable;
+        },
+      };
+    },
+
+    async find(name) {
+      const told = await findServed(server, name);
+      if (!told) {
+        say(
+          `nobody holds lock ${printable(name)} of ${place} in namespace ${namespace}, or waits for it`,
+        );
+        await sayElsewhere(['describe', name], cluster, flags);
+        return undefined;
+      }
+      const { snapshot, locks } = await snapshotOf(cluster, server, [told]);
+      const [facts] = locks as [LockFacts];
+      return {
+        ...{ snapshot, facts },
+        async events() {
+          const events = await eventsOf(transport, namespace, service);
+          return events?.filter(({ message }) => message.startsWith(about(name)));
+        },
+      };
+    },
+
+    async follow({ name = '' }, viewer, signal) {
+      const tracker = new ChangeTracker(clock, (change) => {
+        if (change.name !== name || change.type.startsWith('session-')) return;
+        viewer.changed({ ...change, server: server.name });
+      });
+      let before: string | undefined;
+      while (!signal.aborted) {
+        try {
+          const told = await findServed(server, name);
+          const text = JSON.stringify(told ?? null);
+          if (text !== before) {
+            const { snapshot } = await snapshotOf(cluster, server, told ? [told] : []);
+            tracker.listed(snapshot);
+          }
+          before = text;
+          const { holding = 0, waiting = 0 } = told ?? {};
+          viewer.hears(
+            `lock ${printable(name)} of ${place}: ${String(holding)} hold it, ${String(waiting)} wait`,
+          );
+        } catch (error) {
+          if (before === undefined || !isLeaseholdError(error)) throw error;
+          viewer.fails(error.message);
+        }
+        await pause(clock, WATCH_EVERY_MS, signal);
+      }
+    },
+
+    async held(run, name, { ask, attempt }) {
+      const told = await findServed(server, name);
+      const record = told && factsOfServed(told, { namespace, server: server.name }, new Map());
+      const [entry, ...others] = (record?.holders ?? []).filter(
+        ({ id }) => attempt === undefined || id === attempt,
+      );
+      const by = attempt === undefined ? '' : ` by ${attempt}`;
+      return {
+        record,
+        title: `${name} of server ${server.name}`,
+        argument: [name, '--server', server.name],
+        hearing: 'The holder sees the request at once.',
+        async ask(reason, holders) {
+          const asked: string[] = [];
+          for (const holder of holders) {
+            const question = { what: 'ask', name, ...keyOf(holder), reason } as const;
+            if ((await server.query(question, name)).asked > 0) asked.push(holder.id);
+          }
+          return asked;
+        },
+        attempts: async () => (await findServed(server, name))?.holders.map(attemptOf) ?? [],
+        holder:
+          ask || !record || !entry || others.length > 0
+            ? undefined
+            : {
+                ...{ id: entry.id, entry },
+                session: await readSession(run.workshop, entry.session),
+                warning:
+                  'WARNING: this is a steal. The server tells the holder at once, but cannot stop it, and one that is paused or cut off does not hear it. Until it notices, two processes may be at work, and only the fencing token protects what they write to.',
+                take: () => take(server, name, entry, record.holders),
+              },
+        nobody: `nobody holds lock ${name} of server ${server.name}${by} in namespace ${namespace}`,
+        elsewhere: () => sayElsewhere(['release', name, ...(ask ? ['--ask'] : [])], cluster, flags),
+        async note(notice) {
+          const found = foundBy(await run.workshop.api.get(service), `lock server ${server.name}`);
+          if (!found) return false;
+          return run.note(found.body, { ...notice, message: about(name) + notice.message });
+        },
+      };
+    },
+  };
+}
+
+async function take(
+  server: LockServer,
+  name: string,
+  holder: Entry,
+  before: readonly Entry[],
+): ReturnType<Loser['take']> {
+  const { id, session } = holder;
+  const reason = 'somebody took it by leasehold release --force';
+  const { taken, lock } = await server.query(
+    { what: 'take', name, ...keyOf(holder), reason },
+    name,
+  );
+  if (!taken) {
+    return { result: 'gone', why: `attempt ${id} does not hold lock ${name} any more` };
+  }
+  const holders = (lock?.holders ?? []).map((one) => ({
+    id: attemptOf(one),
+    session: one.session,
+  }));
+  return {
+    result: 'released',
+    from: `attempt ${id} (session ${session})`,
+    granted: holders.filter((one) => !before.some((other) => other.id === one.id)),
+    // There is no Lease, and the answer is the server's own.
+    ...{ deleted: lock === null, confirmed: true, holderAsked: true },
+  };
+}
+
+/** These locks, together with the sessions of their holders and waiters. */
+async function snapshotOf(
+  { transport, clock, namespace }: Cluster,
+  server: LockServer,
+  told: readonly ToldLock[],
+): Promise<{ snapshot: Snapshot; locks: readonly LockFacts[] }> {
+  const sessions = new Map<string, SessionFacts>();
+  let at = clock.wall();
+  try {
+    // After the locks, so that the sessions of all holders are there.
+    const scope = { namespace, selector: SESSIONS };
+    const listed = await listLeases(transport, clock, scope);
+    ({ at } = listed);
+    for (const one of listed.facts) if (one.kind === 'session') sessions.set(one.lease, one);
+    for (const session of await endedMeanwhile(server, told, sessions)) {
+      sessions.set(session, unreadSession(session, namespace, at));
+    }
+  } catch (error) {
+    // Applications may not list them.
+    if (!isLeaseholdError(error, 'FORBIDDEN')) throw error;
+    for (const { session } of told.flatMap(entriesOf)) {
+      sessions.set(session, unreadSession(session, namespace, at));
+    }
+  }
+  return snapshotOfServed(told, { namespace, server: server.name }, sessions, at);
+}

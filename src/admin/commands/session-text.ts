@@ -1,0 +1,63 @@
+import type { Entry } from '../../protocol/entry.ts';
+import { MARGIN } from '../../protocol/validity.ts';
+import { isSilent } from '../repair/release-by-force.ts';
+import type { SessionState } from '../../session/session-state.ts';
+import { durationText } from '../../cli-runtime/output/text.ts';
+
+/** The server's times are in seconds. */
+const RESOLUTION_MS = 1_000;
+
+/**
+ * Describes a session in a few words.
+ *
+ * @param silent - whether it does not renew; judged by its age if undefined
+ */
+export function sessionText(session: SessionState | undefined, silent?: boolean): string {
+  switch (session?.state) {
+    case undefined:
+      return 'unknown, as the entry cannot be read';
+    case 'missing':
+      return 'missing: its Lease was deleted';
+    case 'foreign':
+      return 'unknown: the Lease with this name is not a session';
+    case 'blank':
+      return 'revoked: dead for everybody';
+    case 'present': {
+      if (session.renewedAgo === undefined) return 'exists, but its last renewal is unknown';
+      const ago = seconds(session.renewedAgo);
+      if (!(silent ?? isSilent(session))) {
+        return `renewed ${ago} ago (ttl ${seconds(session.ttl)})`;
+      }
+      return `silent for ${ago} (ttl ${seconds(session.ttl)})`;
+    }
+  }
+}
+
+export function sessionResult(session: SessionState | undefined): object | undefined {
+  if (!session) return undefined;
+  if (!('lease' in session)) return { state: session.state };
+  const isOverdue = session.renewedAgo !== undefined && session.renewedAgo > session.ttl;
+  return {
+    state: session.state === 'blank' ? 'blank' : isOverdue ? 'overdue' : 'live',
+    name: session.lease.metadata.name,
+    process: session.identity === '' ? null : session.identity,
+    ttlSeconds: session.ttl / 1_000,
+    renewedAgoSeconds: session.renewedAgo === undefined ? null : session.renewedAgo / 1_000,
+  };
+}
+
+/** A holder or a waiter. */
+export function partyText({ session, id }: Pick<Entry, 'session' | 'id'>): string {
+  return `${session} (attempt ${id})`;
+}
+
+/** How much longer a process that is paused or cut off may rely on its locks: milliseconds. */
+export function mayHoldFor(session: SessionState): number {
+  if (session.state !== 'present') return 0;
+  const left = session.ttl * (1 - MARGIN) - (session.renewedAgo ?? 0) + RESOLUTION_MS;
+  return session.renewedAgo !== undefined && left <= 0 ? 0 : Math.max(RESOLUTION_MS, left);
+}
+
+export function seconds(milliseconds: number): string {
+  return durationText(Math.ceil(milliseconds / 1_000));
+}

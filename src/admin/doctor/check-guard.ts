@@ -1,0 +1,118 @@
+import type { Cluster } from '../../kube/cluster.ts';
+import { isMissing, type Outcome } from '../../kube/outcome.ts';
+import { cmd } from '../../cli-runtime/output/command-line.ts';
+import type { Finding } from './finding.ts';
+
+const GROUP = '/apis/admissionregistration.k8s.io/v1';
+const LABEL = 'leasehold.dev/guard';
+/** The objects of `deploy/guard` that refuse requests in a namespace with the label. */
+const PARTS = [
+  'validatingadmissionpolicies/leasehold-guard',
+  'validatingadmissionpolicies/leasehold-guard-locks',
+  'validatingadmissionpolicies/leasehold-guard-settle',
+  'validatingadmissionpolicybindings/leasehold-guard-namespace',
+  'validatingadmissionpolicybindings/leasehold-guard-locks',
+  'validatingadmissionpolicybindings/leasehold-guard-settle',
+];
+/** What `deploy/guard-1.36` adds. Its binding selects by a label that only these set. */
+const MARKING = [
+  'mutatingadmissionpolicies/leasehold-guard-mark',
+  'mutatingadmissionpolicybindings/leasehold-guard-mark',
+];
+const MARK = 'leasehold.dev/settles';
+/** Namespaces of the control plane, which the guard leaves out. */
+const NEVER_GUARDED = ['kube-system', 'kube-node-lease', 'kube-public'];
+
+function installRemedy(): string {
+  return `install the chart with guard.enabled=true (docs/guard.md), or: ${cmd`kubectl apply -f deploy/guard`}`;
+}
+
+export interface GuardSeen {
+  /** Undefined if the policies cannot be read. */
+  readonly missing: readonly string[] | undefined;
+  /** The value of the namespace's label, '' without one; undefined if it cannot be read. */
+  readonly label: string | undefined;
+}
+
+/** Checks whether the guard is installed and protects this namespace. Sends up to nine GETs. */
+export async function checkGuard({ transport, namespace }: Cluster): Promise<Finding> {
+  const ofNamespace = transport.request<{ metadata?: { labels?: Record<string, string> } }>({
+    method: 'GET',
+    path: `/api/v1/namespaces/${namespace}`,
+  });
+  const find = (parts: readonly string[]): Promise<Outcome<unknown>[]> =>
+    Promise.all(
+      parts.map((part) => transport.request({ method: 'GET', path: `${GROUP}/${part}` })),
+    );
+  const outcomes = await find(PARTS);
+  const isMarking = outcomes.some((one) => one.kind === 'done' && selectsMark(one.body));
+  const parts = isMarking ? [...PARTS, ...MARKING] : PARTS;
+  if (isMarking) outcomes.push(...(await find(MARKING)));
+  const isKnown = outcomes.every((outcome) => outcome.kind === 'done' || isMissing(outcome));
+  const missing = parts.filter((_, index) => outcomes[index]?.kind !== 'done');
+  const read = await ofNamespace;
+  return judgeGuard(
+    {
+      missing: isKnown ? missing : undefined,
+      label: read.kind === 'done' ? (read.body.metadata?.labels?.[LABEL] ?? '') : undefined,
+    },
+    namespace,
+  );
+}
+
+function selectsMark(body: unknown): boolean {
+  const { spec } = body as {
+    spec?: { matchResources?: { objectSelector?: { matchExpressions?: { key: string }[] } } };
+  };
+  const expressions = spec?.matchResources?.objectSelector?.matchExpressions ?? [];
+  return expressions.some(({ key }) => key === MARK);
+}
+
+export function judgeGuard({ missing, label }: GuardSeen, namespace: string): Finding {
+  const enforced = label === undefined ? undefined : label === 'enforced';
+  const installed = missing === undefined ? null : missing.length === 0;
+  const base = { check: 'guard', data: { installed, enforced: enforced ?? null } };
+  if (missing === undefined) {
+    const labelled = enforced === true ? `; namespace ${namespace} has its label` : '';
+    const message = `the guard: whether it is installed cannot be seen from here${labelled}`;
+    const remedy = `ask an administrator: ${cmd`kubectl get validatingadmissionpolicies`}`;
+    return { ...base, level: 'info', message, remedy };
+  }
+  if (missing.length === PARTS.length) {
+    const [level, message] =
+      enforced === true
+        ? ([
+            'warning',
+            `the guard: namespace ${namespace} has its label ${LABEL}=enforced, but it is not installed, so nothing is refused`,
+          ] as const)
+        : ([
+            'info',
+            'the guard: not installed. It is optional: with it the API server itself refuses to steal locks',
+          ] as const);
+    return { ...base, level, message, remedy: installRemedy() };
+  }
+  if (missing.length > 0) {
+    const message = `the guard is incomplete: ${missing.join(', ')} missing`;
+    return { ...base, level: 'warning', message, remedy: installRemedy() };
+  }
+  if (NEVER_GUARDED.includes(namespace)) {
+    const message = `the guard: installed; namespace ${namespace} is never guarded, as its Leases are the control plane's`;
+    return { ...base, level: 'info', message };
+  }
+  if (enforced === true) {
+    return { ...base, level: 'good', message: `the guard guards namespace ${namespace}` };
+  }
+  if (label === 'warn') {
+    const message = `the guard only warns in namespace ${namespace}, and refuses nothing`;
+    const remedy = `if nobody is warned any more: ${cmd`kubectl label --overwrite namespace ${namespace} ${LABEL}=enforced`}`;
+    return { ...base, level: 'info', message, remedy };
+  }
+  if (enforced === false) {
+    const message = `the guard: installed, but does not guard namespace ${namespace}, only single Leases that have its label`;
+    const remedy = `see first whom it would refuse, as programs with client-go cannot lead there: ${cmd`kubectl label namespace ${namespace} ${LABEL}=warn`}`;
+    return { ...base, level: 'info', message, remedy };
+  }
+  const message = `the guard: installed; whether it guards namespace ${namespace} cannot be seen from here`;
+  const remedy = `ask an administrator: ${cmd`kubectl get namespace ${namespace} --show-labels`}`;
+  return { ...base, level: 'info', message, remedy };
+}

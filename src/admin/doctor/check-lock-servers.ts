@@ -1,0 +1,174 @@
+import { isLeaseholdError } from '../../util/errors.ts';
+import type { Snapshot } from '../../inspect/snapshot.ts';
+import type { LockServerView } from '../../inspect/views.ts';
+import type { Leasehold } from '../../index.ts';
+import { PARTITIONS } from '../../lock-server/server/messages.ts';
+import type { ToldState } from '../../lock-server/server/questions.ts';
+import { beganAt } from '../../lock-server/server/partition-term.ts';
+import { openForServers, type ClusterFlags } from '../../cli-runtime/connection-options.ts';
+import { cmd } from '../../cli-runtime/output/command-line.ts';
+import { counted } from '../../cli-runtime/output/mode-text.ts';
+import { serverPods } from '../output/server-pods.ts';
+import { serverTroubles } from '../output/server-problems.ts';
+import { durationText, listed } from '../../cli-runtime/output/text.ts';
+import type { Finding, Trouble } from './finding.ts';
+
+/** A recovery ends within seconds, unless the servers have a long ttl. */
+const LONG_MS = 60_000;
+/** The part of a limit from which somebody should know. */
+const NEAR = 0.8;
+
+/** Checks the lock servers of a namespace: by their Leases, and as an application that connects to them. */
+export async function checkLockServers(
+  flags: ClusterFlags,
+  namespace: string,
+  snapshot: Snapshot,
+): Promise<Finding[]> {
+  const views = snapshot.facts
+    .filter(({ kind }) => kind === 'server')
+    .map((one) => snapshot.view(one)) as LockServerView[];
+  const running = views.filter((view) => living(view).length > 0);
+  const findings = views.flatMap((view) => byLeases(view, namespace) ?? []);
+  if (running.length === 0) return findings;
+  try {
+    await using leasehold = await openForServers(flags);
+    for (const view of running) findings.push(await byAnswers(leasehold, view, snapshot.at));
+  } catch (error) {
+    if (!isLeaseholdError(error)) throw error;
+    findings.push({
+      check: 'lock-server',
+      level: 'info',
+      message: `the lock servers were not asked: ${error.message}`,
+    });
+  }
+  return [...findings, ...running.flatMap((view) => alone(view, namespace) ?? [])];
+}
+
+/** What the Leases of a lock server tell, without asking it. */
+export function checkServerLeases(view: LockServerView, namespace: string): Finding | undefined {
+  return byLeases(view, namespace) ?? alone(view, namespace);
+}
+
+/** Without those that were killed: others remove these, if there are any. */
+function living({ servers }: LockServerView): LockServerView['servers'] {
+  return servers.filter(({ sessionState }) => sessionState === 'live');
+}
+
+function byLeases(view: LockServerView, namespace: string): Finding | undefined {
+  const { name, partsWithoutServer } = view;
+  const servers = living(view);
+  const { show } = serverPods(name, namespace);
+  const about = { check: 'lock-server', data: { server: name, servers: servers.length } };
+  if (servers.length === 0) {
+    return {
+      ...about,
+      level: 'bad',
+      message: `no server of ${name} runs: applications wait for its locks`,
+      remedy: `see why its Pods do not: ${show}; only if it was uninstalled for good: delete the Leases whose names begin with ${view.lease}`,
+    };
+  }
+  if (partsWithoutServer.length === 0) return undefined;
+  return {
+    ...about,
+    level: 'warning',
+    message: `${String(partsWithoutServer.length)} of ${String(view.parts)} parts of the locks of ${name} have no server: applications wait for these`,
+    remedy: 'if a server has just ended, others take over within seconds; else look at their logs',
+  };
+}
+
+/** A warning for later, so it comes last. */
+function alone(view: LockServerView, namespace: string): Finding | undefined {
+  const { name } = view;
+  const [server, ...others] = living(view);
+  if (!server || others.length > 0) return undefined;
+  const { show, add } = serverPods(name, namespace);
+  const where = server.pod ? `, in Pod ${server.pod}` : '';
+  return {
+    check: 'lock-server',
+    level: 'warning',
+    message: `a single server of ${name} runs${where}: if it ends, applications wait for locks until another one has started`,
+    remedy: `see why no other Pod does: ${show}; to have more Pods: ${add}`,
+    data: { server: name, servers: 1 },
+  };
+}
+
+async function byAnswers(
+  leasehold: Leasehold,
+  { name, namespace, servers: known, partsWithoutServer }: LockServerView,
+  at: number,
+): Promise<Finding> {
+  const server = leasehold.server(name);
+  const { servers, partitions } = await server.reach();
+  const about = { check: 'lock-server', data: { server: name } };
+  const unreachable = servers.filter(({ trouble }) => trouble !== undefined);
+  if (unreachable.length > 0) {
+    const [first] = unreachable;
+    const pod = known.find(({ address }) => address === first?.address)?.pod;
+    const log = pod ? `: ${cmd`kubectl logs ${pod} -n ${namespace}`}` : '';
+    return {
+      ...about,
+      level: 'warning',
+      message: `${counted(unreachable.length, 'server')} of ${name} cannot be reached from here (${listed(serverTroubles(unreachable), 3)})`,
+      remedy: `nothing if only people outside of the cluster cannot. If applications report it, too, read the log of that server${log}; then see docs/lock-server.md#networks-and-service-meshes`,
+    };
+  }
+  const told = await Promise.all(
+    partitions.map((partition) => server.query({ what: 'state', partition }, partition)),
+  );
+  const recovery = recoveryOf(name, told, at);
+  if (recovery) return { ...about, ...recovery };
+  const silent = PARTITIONS - partitions.length - partsWithoutServer.length;
+  if (silent > 0) {
+    return {
+      ...about,
+      level: 'warning',
+      message: `nobody answers for ${String(silent)} of ${String(PARTITIONS)} parts of the locks of ${name}: applications wait for these`,
+      remedy: `nothing if a server has started or ended a moment ago; else look at their logs: ${serverPods(name, namespace).show}`,
+    };
+  }
+  const troubles = told.flatMap(troublesOf);
+  if (troubles.length > 0) {
+    return {
+      ...about,
+      level: 'warning',
+      message: `the servers of ${name}: ${listed([...new Set(troubles)], 3)}`,
+      remedy:
+        'beyond a limit it refuses applications: let them hold fewer locks, or divide these among several lock servers',
+    };
+  }
+  const all = `${counted(servers.length, 'server')} of ${name} can be reached, with room for more locks`;
+  return { ...about, level: 'good', message: all };
+}
+
+/** A server that has taken over from one that crashed grants nothing until all old clients have told what they hold. */
+export function recoveryOf(
+  name: string,
+  states: readonly ToldState[],
+  at: number,
+): Pick<Trouble, 'level' | 'message' | 'remedy'> | undefined {
+  const recovering = states.filter(({ isRecovering }) => isRecovering);
+  if (recovering.length === 0) return undefined;
+  const since = Math.min(...recovering.map(({ epoch }) => beganAt(epoch)));
+  const lasted = Math.max(0, at - since);
+  return {
+    level: 'warning',
+    message: `${String(recovering.length)} of ${String(PARTITIONS)} parts of the locks of ${name} recover from the crash of a server, for ${durationText(lasted / 1_000)} so far: nobody gets these locks meanwhile`,
+    remedy:
+      lasted > LONG_MS
+        ? 'look at the logs of the servers: a recovery takes 15s, or 3 times their --ttl'
+        : 'nothing: it takes 15s, or 3 times the --ttl of the servers',
+  };
+}
+
+/** What somebody should know before applications are refused. */
+export function troublesOf(state: ToldState): string[] {
+  const { limits, connections, ofBusiestClient, longestQueue, entries } = state;
+  const near = (is: number, limit: number, what: string): string[] =>
+    is < NEAR * limit ? [] : [`${String(is)} ${what}, of ${String(limit)} at most`];
+  return [
+    ...near(connections, limits.connections, 'connections to one server'),
+    ...near(ofBusiestClient, limits.ofClient, 'locks of one client in a part'),
+    ...near(longestQueue, limits.ofLock, 'callers wait for one lock'),
+    ...near(entries, limits.ofPartition, 'holders and waiters in a part'),
+  ];
+}

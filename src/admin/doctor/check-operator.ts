@@ -1,0 +1,130 @@
+import type { Cluster } from '../../kube/cluster.ts';
+import { LEASE_API_VERSION, type Lease } from '../../protocol/lease.ts';
+import { renewedAtServer } from '../../protocol/session-lease.ts';
+import { isMissing, type Outcome } from '../../kube/outcome.ts';
+import { cmd, helmCmd } from '../../cli-runtime/output/command-line.ts';
+import type { Finding } from './finding.ts';
+
+const ELECTION = 'leasehold-operator';
+/** The namespace that docs/install.md uses. */
+const USUAL_NAMESPACE = 'leasehold';
+const GROUP = `/apis/${LEASE_API_VERSION}`;
+/** Both times are truncated to seconds. */
+const RESOLUTION_MS = 1_000;
+
+/** The elections of operators that can be read. */
+export interface Elections {
+  readonly leases: readonly Lease[];
+  /** Namespaces that were searched; undefined for all. */
+  readonly namespaces: readonly string[] | undefined;
+  /** The server's clock: milliseconds since the epoch. */
+  readonly at: number;
+}
+
+/**
+ * Checks whether an operator runs in any namespace. Sends one GET for all namespaces. If that is
+ * forbidden, it sends one for each of two namespaces.
+ */
+export async function checkOperator(cluster: Cluster): Promise<Finding> {
+  const found = await findElections(cluster);
+  return found === undefined ? unseen() : judgeOperator(found, cluster.namespace);
+}
+
+export function judgeOperator({ leases, namespaces, at }: Elections, namespace: string): Finding {
+  const running = leases.find((lease) => isLed(lease, at));
+  const found = running ?? leases[0];
+  if (!found && namespaces !== undefined) return unseen(namespaces);
+  const where = found?.metadata.namespace ?? null;
+  const data = { installed: found !== undefined, running: running !== undefined, namespace: where };
+  const base = { check: 'operator', data };
+  if (running) {
+    const elsewhere =
+      where === namespace
+        ? ''
+        : `; it looks after ${namespace}, too, unless its --namespace says no`;
+    const message = `the operator runs in namespace ${where ?? ''}: ${running.spec?.holderIdentity ?? ''} leads${elsewhere}`;
+    return { ...base, level: 'good', message };
+  }
+  if (found) {
+    const of = where ?? '';
+    const message = `the operator of namespace ${of} does not run: ${lastSeen(found, at)}. The locks of crashed containers wait for their ttl`;
+    const remedy = `see why: ${cmd`kubectl get pods -n ${of} -l app.kubernetes.io/component=operator`}; if it was removed for good: ${cmd`kubectl delete lease ${ELECTION} -n ${of}`}`;
+    return { ...base, level: 'warning', message, remedy };
+  }
+  const message = `the operator: no namespace has its election ${ELECTION}. It is optional: with it the locks of a crashed container are free within a second`;
+  return { ...base, level: 'info', message, remedy: installRemedy() };
+}
+
+function installRemedy(): string {
+  const command = helmCmd`helm install leasehold charts/leasehold -n ${USUAL_NAMESPACE} --create-namespace --set image.repository=...`;
+  return `install the chart (docs/install.md)${command === undefined ? '' : `: ${command}`}`;
+}
+
+async function findElections({
+  transport,
+  clock,
+  namespace,
+}: Cluster): Promise<Elections | undefined> {
+  const everywhere = await transport.request<{ items?: readonly Lease[] }>({
+    method: 'GET',
+    path: `${GROUP}/leases`,
+    query: { fieldSelector: `metadata.name=${ELECTION}` },
+  });
+  if (everywhere.kind === 'done') {
+    const { body, serverTime } = everywhere;
+    return { leases: body.items ?? [], namespaces: undefined, at: serverTime ?? clock.wall() };
+  }
+  const namespaces = [...new Set([namespace, USUAL_NAMESPACE])];
+  const outcomes: readonly Outcome<Lease>[] = await Promise.all(
+    namespaces.map((name) =>
+      transport.request<Lease>({
+        method: 'GET',
+        path: `${GROUP}/namespaces/${name}/leases/${ELECTION}`,
+      }),
+    ),
+  );
+  const seen = namespaces.filter((_, index) => {
+    const outcome = outcomes[index];
+    return outcome !== undefined && (outcome.kind === 'done' || isMissing(outcome));
+  });
+  if (seen.length === 0) return undefined;
+  const answers = outcomes.filter((outcome) => outcome.kind === 'done');
+  const at = answers[0]?.serverTime ?? clock.wall();
+  return { leases: answers.map(({ body }) => body), namespaces: seen, at };
+}
+
+function isLed(lease: Lease, at: number): boolean {
+  const renewed = renewedAt(lease);
+  const duration = (lease.spec?.leaseDurationSeconds ?? 0) * 1_000;
+  return (
+    Boolean(lease.spec?.holderIdentity) &&
+    renewed !== undefined &&
+    at - renewed <= duration + RESOLUTION_MS
+  );
+}
+
+function lastSeen(lease: Lease, at: number): string {
+  const holder = lease.spec?.holderIdentity;
+  if (!holder) return 'nobody leads it';
+  const renewed = renewedAt(lease);
+  if (renewed === undefined) return `its leader ${holder} has never renewed`;
+  return `its leader ${holder} renewed ${String(Math.round((at - renewed) / 1_000))}s ago`;
+}
+
+function renewedAt(lease: Lease): number | undefined {
+  const written = Date.parse(lease.spec?.renewTime ?? '');
+  return renewedAtServer(lease) ?? (Number.isNaN(written) ? undefined : written);
+}
+
+/** @param namespaces - where no operator was found */
+function unseen(namespaces?: readonly string[]): Finding {
+  const without =
+    namespaces === undefined ? '' : `: it is not in namespace ${namespaces.join(' or ')}`;
+  return {
+    check: 'operator',
+    level: 'info',
+    message: `the operator: whether it runs cannot be seen from here${without}, and to list Leases of all namespaces is not permitted`,
+    remedy: `ask an administrator: ${cmd`kubectl get leases -A --field-selector metadata.name=${ELECTION}`}`,
+    data: { installed: null, running: null, namespace: null },
+  };
+}

@@ -1,0 +1,118 @@
+import type { Cluster } from '../../kube/cluster.ts';
+import { podClaims } from '../../client/identity.ts';
+import { core, leases, reviewAccess, ruleText, type Rule } from '../../kube/access-review.ts';
+import type { Finding, Level } from './finding.ts';
+
+/** A way to use leasehold, with the permissions that it needs. */
+interface Use {
+  readonly name: string;
+  readonly rules: readonly Rule[];
+  /** The level of the finding if a permission is missing. */
+  readonly level: Level;
+}
+
+/** Undefined if the server does not say. */
+type Allowed = (rule: Rule, verb: string) => boolean | undefined;
+
+const USES: readonly Use[] = [
+  {
+    name: 'locks (exec)',
+    rules: [leases('get', 'watch', 'create', 'update', 'patch', 'delete')],
+    level: 'bad',
+  },
+  { name: 'elections (elect)', rules: [leases('get', 'watch', 'create', 'update')], level: 'bad' },
+  { name: 'ls', rules: [leases('list')], level: 'warning' },
+  {
+    name: 'describe, watch',
+    rules: [leases('list', 'watch'), core('events', 'list'), core('pods', 'get')],
+    level: 'warning',
+  },
+  {
+    name: 'release, revoke, resign',
+    rules: [leases('get', 'list', 'update', 'patch', 'delete'), core('events', 'create')],
+    level: 'info',
+  },
+  {
+    name: 'operator',
+    rules: [
+      leases('get', 'list', 'watch', 'create', 'update', 'patch', 'delete'),
+      core('pods', 'list', 'watch'),
+      core('events', 'create', 'patch'),
+      core('namespaces', 'get'),
+    ],
+    level: 'info',
+  },
+];
+
+/** Checks the permissions of each use. Sends one POST for each verb and resource. */
+export async function checkPermissions(cluster: Cluster): Promise<Finding[]> {
+  const rules = USES.flatMap((use) => use.rules);
+  const asked = new Set(rules.flatMap((rule) => rule.verbs.map((verb) => keyOf(rule, verb))));
+  const answers = new Map(
+    await Promise.all([...asked].map(async (key) => [key, await review(cluster, key)] as const)),
+  );
+  const claims = podClaims(await cluster.access.authorization(false));
+  const allowed: Allowed = (rule, verb) => answers.get(keyOf(rule, verb));
+  return judge(allowed, cluster.namespace, claims?.pod !== undefined);
+}
+
+/**
+ * Either locks or elections are enough: then a missing permission for the other is a warning. People who may list Leases
+ * need neither, and applications need not list any.
+ *
+ * @param isPod - whether this is the user of a Pod, so an application
+ */
+export function judge(allowed: Allowed, namespace: string, isPod = true): Finding[] {
+  const mayList = allowed(leases(), 'list') === true;
+  const isUsable = USES.some((use) => use.level === 'bad' && missingOf(use, allowed).length === 0);
+  return USES.map((use) => {
+    const { level } = use;
+    const isOptional = level === 'bad' ? !isPod && mayList : isPod;
+    const missing = isOptional ? 'info' : level === 'bad' && isUsable ? 'warning' : level;
+    return judgeUse({ ...use, level: missing }, allowed, namespace);
+  });
+}
+
+function judgeUse(use: Use, allowed: Allowed, namespace: string): Finding {
+  const missing = missingOf(use, allowed);
+  const base = { check: 'permission', data: { use: use.name, missing } };
+  if (missing.length > 0) {
+    return {
+      ...base,
+      level: use.level,
+      message: `${use.name}: not permitted to ${missing.join(', ')}`,
+      remedy: `add to a Role in namespace ${namespace}: ${use.rules.map(ruleText).join(', ')}`,
+    };
+  }
+  const isKnown = use.rules.every((rule) =>
+    rule.verbs.every((verb) => allowed(rule, verb) !== undefined),
+  );
+  return isKnown
+    ? { ...base, level: 'good', message: `${use.name}: permitted` }
+    : {
+        ...base,
+        level: 'info',
+        message: `${use.name}: the server does not say whether it is permitted`,
+      };
+}
+
+function missingOf({ rules }: Use, allowed: Allowed): string[] {
+  return rules.flatMap((rule) =>
+    rule.verbs
+      .filter((verb) => allowed(rule, verb) === false)
+      .map((verb) => `${verb} ${rule.resource}`),
+  );
+}
+
+function keyOf({ group, resource }: Rule, verb: string): string {
+  return `${group}/${resource}/${verb}`;
+}
+
+async function review(
+  { transport, namespace }: Cluster,
+  key: string,
+): Promise<boolean | undefined> {
+  const [group = '', resource = '', verb = ''] = key.split('/');
+  const outcome = await reviewAccess(transport, { namespace, group, resource, verb });
+  return outcome.kind === 'done' ? outcome.body : undefined;
+}

@@ -1,0 +1,211 @@
+import { identityOf, podClaims } from '../../client/identity.ts';
+import { OLDEST_NODE, VERSION } from '../../client/version.ts';
+import type { Cluster } from '../../kube/cluster.ts';
+import {
+  isMissing,
+  type Done,
+  type Outcome,
+  type Refused,
+  type Unknown,
+} from '../../kube/outcome.ts';
+import { errorOf, needsLogin } from '../../kube/status-error.ts';
+import { cmd } from '../../cli-runtime/output/command-line.ts';
+import type { Finding } from './finding.ts';
+
+interface VersionInfo {
+  readonly major?: string;
+  readonly minor?: string;
+  readonly gitVersion?: string;
+}
+
+interface SelfReview {
+  readonly status?: { readonly userInfo?: { readonly username?: string } };
+}
+
+/** From this minor version on, Kubernetes specifies that resourceVersions can be compared. */
+const COMPARABLE_SINCE = 35;
+/** The Helm chart requires this minor version, too. */
+const OLDEST_MINOR = 29;
+/** The `Date` header has whole seconds. */
+const DATE_RESOLUTION_MS = 1_000;
+
+/** The server's answer, and when the request was sent and answered, by our clock. */
+export interface Reached {
+  readonly answer: Done<VersionInfo>;
+  readonly asked: number;
+  readonly answered: number;
+}
+
+/** Checks whether the server answers. Sends one GET. */
+export async function reach({ transport, access }: Cluster): Promise<Reached | Finding> {
+  const asked = Date.now();
+  const outcome = await transport.request<VersionInfo>({ method: 'GET', path: '/version' });
+  const answered = Date.now();
+  if (outcome.kind === 'done') return { answer: outcome, asked, answered };
+  if (needsLogin(outcome)) return unauthenticated(outcome);
+  if (outcome.kind === 'refused') {
+    // The server is there, but does not show its version.
+    const answer: Done<VersionInfo> = { kind: 'done', body: {}, serverTime: undefined };
+    return { answer, asked, answered };
+  }
+  return {
+    check: 'reachable',
+    level: 'bad',
+    message: errorOf(outcome, `reach ${access.server}`).message,
+    remedy: 'check DNS, the network policies and the proxy between here and there',
+  };
+}
+
+export function checkVersion({ answer }: Reached): Finding {
+  const { major, minor, gitVersion } = answer.body;
+  const number = Number.parseInt(minor ?? '');
+  const base = { check: 'version', data: { gitVersion: gitVersion ?? null } };
+  const name = `Kubernetes ${gitVersion ?? `${major ?? '?'}.${minor ?? '?'}`}`;
+  if (gitVersion === undefined && major === undefined) {
+    return { ...base, level: 'info', message: 'the server does not show its version' };
+  }
+  if (major !== '1' || Number.isNaN(number)) {
+    return {
+      ...base,
+      level: 'warning',
+      message: `leasehold does not know the version ${name}`,
+      remedy: `use Kubernetes 1.${String(OLDEST_MINOR)} or later, or try your locks on it before you rely on them`,
+    };
+  }
+  if (number < OLDEST_MINOR) {
+    return {
+      ...base,
+      level: 'warning',
+      message: `${name} is older than the versions that leasehold supports`,
+      remedy: `use Kubernetes 1.${String(OLDEST_MINOR)} or later`,
+    };
+  }
+  if (number < COMPARABLE_SINCE) {
+    return {
+      ...base,
+      level: 'info',
+      message: `${name}: fencing tokens are made of resourceVersions, whose order Kubernetes promises from 1.${String(COMPARABLE_SINCE)} on; before that it holds wherever etcd is the storage`,
+      remedy: `nothing where etcd is the storage; else use Kubernetes 1.${String(COMPARABLE_SINCE)} or later`,
+    };
+  }
+  return { ...base, level: 'good', message: name };
+}
+
+export function checkClock({ answer, asked, answered }: Reached): Finding {
+  const base = { check: 'clock' };
+  const { serverTime } = answer;
+  if (serverTime === undefined) {
+    return { ...base, level: 'info', message: 'the server does not show its time' };
+  }
+  // The server answered within that second of its clock, and between `asked` and `answered` of ours.
+  const ahead = asked - (serverTime + DATE_RESOLUTION_MS);
+  const behind = serverTime - answered;
+  const offMs = Math.max(0, ahead, behind);
+  const seconds = (offMs / 1_000).toFixed(1);
+  const data = { offAtLeastSeconds: offMs / 1_000 };
+  if (offMs <= DATE_RESOLUTION_MS) {
+    return {
+      ...base,
+      level: 'good',
+      message:
+        "this machine's clock agrees with the server's to a second (locks do not depend on it)",
+      data,
+    };
+  }
+  return {
+    ...base,
+    level: 'warning',
+    message: `this machine's clock is ${seconds}s or more ${ahead > behind ? 'ahead of' : 'behind'} the server's. Locks do not depend on it: each process uses its own monotonic clock. But times for people are wrong, and tokens and certificates may be refused`,
+    remedy: 'synchronise the clocks (chrony, systemd-timesyncd)',
+    data,
+  };
+}
+
+/** Checks which user the server takes us for. Sends one POST. */
+export async function checkIdentity({ transport }: Cluster): Promise<Finding> {
+  const outcome: Outcome<SelfReview> = await transport.request<SelfReview>({
+    method: 'POST',
+    path: '/apis/authentication.k8s.io/v1/selfsubjectreviews',
+    body: { apiVersion: 'authentication.k8s.io/v1', kind: 'SelfSubjectReview' },
+  });
+  const base = { check: 'identity' };
+  if (outcome.kind === 'done') {
+    const user = outcome.body.status?.userInfo?.username ?? '';
+    return { ...base, level: 'good', message: `authenticated as ${user}`, data: { user } };
+  }
+  if (outcome.kind === 'refused' && outcome.status !== 401) {
+    return {
+      ...base,
+      level: 'info',
+      message: 'the server does not show which user it takes us for',
+    };
+  }
+  return unauthenticated(outcome);
+}
+
+function unauthenticated(outcome: Refused | Unknown): Finding {
+  return {
+    check: 'identity',
+    level: 'bad',
+    message: errorOf(outcome, 'authenticate').message,
+    remedy: 'log in again, or renew the token or certificate',
+  };
+}
+
+export function checkProgram(nodeVersion: string): Finding {
+  const [major = 0, minor = 0] = nodeVersion.split('.').map(Number);
+  const [oldestMajor, oldestMinor] = OLDEST_NODE;
+  const isOld = major < oldestMajor || (major === oldestMajor && minor < oldestMinor);
+  const told = {
+    check: 'program',
+    message: `leasehold ${VERSION} on Node ${nodeVersion}`,
+    data: { version: VERSION, node: nodeVersion },
+  };
+  if (!isOld) return { ...told, level: 'good' };
+  const remedy = `use Node ${String(oldestMajor)}.${String(oldestMinor)} or later`;
+  return { ...told, level: 'bad', remedy };
+}
+
+export function checkConfiguration({ access, namespace }: Cluster, isForAll: boolean): Finding {
+  return {
+    check: 'configuration',
+    level: 'good',
+    message: `${access.source}: ${access.server}, ${isForAll ? 'all namespaces' : `namespace ${namespace}`}`,
+    data: { source: access.source, server: access.server, namespace },
+  };
+}
+
+/** Tells only of a namespace that does not exist. Sends one GET. */
+export async function checkNamespace({
+  transport,
+  namespace,
+}: Cluster): Promise<Finding | undefined> {
+  const path = `/api/v1/namespaces/${namespace}`;
+  if (!isMissing(await transport.request({ method: 'GET', path }))) return undefined;
+  return {
+    check: 'namespace',
+    level: 'bad',
+    message: `there is no namespace ${namespace}`,
+    remedy: `check -n and the context, or: ${cmd`kubectl create namespace ${namespace}`}`,
+  };
+}
+
+/** Which process, and which Pod, a session would belong to if it were created here. */
+export async function checkOwner(cluster: Cluster): Promise<Finding> {
+  const { access, namespace } = cluster;
+  const claims = podClaims(await access.authorization(false));
+  const { name, owner } = identityOf(process.env, claims, cluster, undefined);
+  return {
+    check: 'session-owner',
+    level: 'info',
+    ...(owner
+      ? {}
+      : {
+          remedy: `in a Pod of this namespace without a mounted token, set POD_NAME, POD_UID and POD_NAMESPACE by the downward API; elsewhere, after a crash: ${cmd`leasehold revoke ${name}-... -n ${namespace}`}`,
+        }),
+    message: owner
+      ? `a session of this process is ${name}'s, and is removed with that Pod`
+      : `a session of this process is ${name}'s; no Pod of namespace ${namespace} owns it, so after a crash its Lease is left behind (this needs no permission on Pods)`,
+    data: { identity: name, pod: owner?.name ?? null },
+  };
+}

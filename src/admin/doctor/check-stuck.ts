@@ -1,0 +1,229 @@
+import { comingTroubles } from '../../protocol/job-trouble.ts';
+import { longestStandstill } from '../../protocol/standstill.ts';
+import { deadlocksIn } from '../../inspect/deadlocks.ts';
+import type { LockFacts, ScheduleFacts, SessionFacts } from '../../inspect/facts.ts';
+import { pauseView } from '../../inspect/schedule-view.ts';
+import type { Snapshot } from '../../inspect/snapshot.ts';
+import type {
+  DeadlockMemberView,
+  DeadlockView,
+  ElectionView,
+  HolderView,
+  LockView,
+} from '../../inspect/views.ts';
+import { cmd } from '../../cli-runtime/output/command-line.ts';
+import { pauseText } from '../output/schedule-lines.ts';
+import { durationText, listed } from '../../cli-runtime/output/text.ts';
+import type { Finding, Trouble } from './finding.ts';
+
+const FREE_MS = 30_000;
+
+/**
+ * Finds the locks, elections and jobs of a namespace that do not move.
+ *
+ * @param isBlocked - whether another check has found a lock that nobody gets
+ * @param restarted - sessions whose container was started again, so that their process has ended
+ * @param ttls - for how many TTLs of the first waiter a queue may stand still, if that is over a minute
+ */
+export function checkStuck(
+  namespace: string,
+  snapshot: Snapshot,
+  isBlocked = false,
+  restarted: ReadonlySet<string> = new Set(),
+  ttls?: number,
+): Finding[] {
+  const { at } = snapshot;
+  const all = snapshot.withoutParts(snapshot.facts);
+  const findings = all.flatMap((facts): Finding | Finding[] => {
+    switch (facts.kind) {
+      case 'lock': {
+        // Nobody waits for most of ten thousand locks.
+        if (facts.queue.length === 0 && !isLeftBehind(facts, at)) return [];
+        const view = snapshot.view(facts);
+        const ended = endedHolder(view, namespace, restarted);
+        return ended ?? stuckLock(facts, view, at, namespace, ttls) ?? [];
+      }
+      case 'election':
+        return deserted(snapshot.view(facts), namespace) ?? [];
+      case 'schedule':
+        return troubledJob(facts, at, namespace);
+      default:
+        return [];
+    }
+  });
+  if (findings.length > 0 || isBlocked) return findings;
+  const watched = all.some(({ kind }) => kind === 'lock' || kind === 'schedule');
+  return watched ? [{ check: 'stuck', level: 'good', message: 'no lock and no job is stuck' }] : [];
+}
+
+function waitersOf({ queue }: LockView): { readonly waiting: number; readonly waits: string } {
+  const waiting = queue.filter(({ sessionState }) => sessionState === 'live').length;
+  return { waiting, waits: `${String(waiting)} ${waiting === 1 ? 'waits' : 'wait'}` };
+}
+
+/** A holder that has ended, while others wait for the rest of its ttl. */
+function endedHolder(
+  view: LockView,
+  namespace: string,
+  restarted: ReadonlySet<string>,
+): Finding | undefined {
+  const { waiting, waits } = waitersOf(view);
+  const isEnded = (holder: HolderView): boolean => restarted.has(holder.session);
+  const ended = view.holders.find((holder) => isEnded(holder) || hasProbablyEnded(holder));
+  if (waiting === 0 || !ended) return undefined;
+  const { process, session, silentSeconds, sessionRemainingSeconds } = ended;
+  const why = isEnded(ended)
+    ? 'has ended: its container was started again'
+    : `has probably ended: it renewed ${durationText(silentSeconds ?? 0)} ago`;
+  const revoke = cmd`leasehold revoke ${session} --now -n ${namespace}`;
+  return {
+    check: 'stuck',
+    level: 'warning',
+    message: `${process ?? session} holds lock ${view.name}, and ${why}. ${waits}, for ${durationText(sessionRemainingSeconds ?? 0)} more`,
+    remedy: isEnded(ended) ? revoke : `if its process is gone: ${revoke}`,
+    data: { lock: view.name, session },
+  };
+}
+
+function stuckLock(
+  facts: LockFacts,
+  view: LockView,
+  at: number,
+  namespace: string,
+  ttls: number | undefined,
+): Finding | undefined {
+  const [first] = facts.queue;
+  const { waiting, waits } = waitersOf(view);
+  if (isLeftBehind(facts, at)) {
+    return {
+      check: 'stuck',
+      level: 'warning',
+      message: `nobody uses lock ${view.name}, and nobody deletes its Lease: its programs may lack the verb delete on leases, and then cannot take it`,
+      remedy: `compare their role with docs/permissions.md: ${cmd`kubectl auth can-i delete leases -n ${namespace} --as system:serviceaccount:${namespace}:NAME`}`,
+      data: { lock: view.name },
+    };
+  }
+  const granted = [...facts.holders.map(({ since }) => since), facts.grantedAt];
+  const moved = Math.max(first?.since ?? at, ...granted.map((time) => time ?? 0));
+  if (!first || waiting === 0 || at - moved <= longestWait(view, first.ttl, ttls)) return undefined;
+  const processes = view.holders.map(({ process, session }) => process ?? session);
+  // A process that was killed holds its locks for a ttl.
+  const state = view.state === 'held' ? `${listed(processes, 3)} holds it` : `it is ${view.state}`;
+  return {
+    check: 'stuck',
+    level: 'warning',
+    message: `lock ${view.name} has not moved for ${durationText((at - moved) / 1_000)}: ${state}, and ${waits}`,
+    remedy: cmd`leasehold describe ${view.name} -n ${namespace}`,
+    data: { lock: view.name, seconds: Math.floor((at - moved) / 1_000) },
+  };
+}
+
+/** Whoever leaves an empty record deletes it at once. */
+function isLeftBehind(facts: LockFacts, at: number): boolean {
+  const { holders, queue, unreadableHolders, unreadableQueue, resized, grantedAt } = facts;
+  const entries = [holders, queue, unreadableHolders, unreadableQueue];
+  const isEmpty = entries.every(({ length }) => length === 0) && resized === undefined;
+  return isEmpty && grantedAt !== undefined && at - grantedAt > FREE_MS;
+}
+
+/** What nobody holds is granted at once, unless the first waiter has a trouble of its own. */
+function longestWait({ state }: LockView, ttl: number, ttls: number | undefined): number {
+  return state === 'free' ? FREE_MS : longestStandstill(ttl, ttls);
+}
+
+/** Nobody needs to act if its locks are free in a moment anyway. */
+function hasProbablyEnded({ silentSeconds, sessionRemainingSeconds }: HolderView): boolean {
+  return silentSeconds !== null && (sessionRemainingSeconds ?? 0) > 30;
+}
+
+function deserted(view: ElectionView, namespace: string): Finding | undefined {
+  if (view.state !== 'overdue') return undefined;
+  const silence = durationText(view.renewedAgoSeconds ?? 0);
+  return {
+    check: 'stuck',
+    level: 'warning',
+    message: `election ${view.name} has no leader: ${view.leader ?? 'it'} renewed ${silence} ago, and no candidate takes over`,
+    remedy: `check whether a candidate runs: ${cmd`kubectl get pods -n ${namespace}`}; only if its program was removed for good: ${cmd`kubectl delete lease ${view.lease} -n ${namespace}`}`,
+    data: { election: view.name, seconds: view.renewedAgoSeconds },
+  };
+}
+
+function troubledJob(facts: ScheduleFacts, at: number, namespace: string): Finding[] {
+  const { name, last } = facts;
+  const job = [name, '-n', namespace];
+  const pause = pauseText(pauseView(facts));
+  const troubles = comingTroubles(facts).filter(({ from }) => at > from);
+  return troubles.map(({ kind, since }) => {
+    const seconds = (at - since) / 1_000;
+    const text = {
+      late: {
+        message: `job ${name} has been due for ${durationText(seconds)}, and no process begins it`,
+        remedy: `check whether a process that runs it is up: ${cmd`leasehold describe ${job}`}`,
+      },
+      paused: {
+        message: `job ${name} is paused${pause && ` (${pause})`}, and has skipped its ticks for ${durationText(seconds)}`,
+        remedy: `if nobody needs that any more: ${cmd`leasehold resume ${job}`}`,
+      },
+      failing: {
+        message: `the last run of job ${name} ended with outcome ${String(last?.outcome)}${last?.message ? ` (${last.message})` : ''}, and is not tried again`,
+        remedy: `find the reason: ${cmd`leasehold describe ${job}`}; when it is mended, run the job: ${cmd`leasehold trigger ${job}`}`,
+      },
+    }[kind];
+    const data = { schedule: name, seconds: Math.floor(seconds) };
+    return { check: 'stuck', level: 'warning', ...text, data };
+  });
+}
+
+/** The sessions of those who have kept others waiting for a while. */
+export function blockers(snapshot: Snapshot): SessionFacts[] {
+  return snapshot.facts.flatMap((facts) => {
+    if (facts.kind !== 'lock') return [];
+    const since = facts.queue[0]?.since;
+    if (since === undefined || snapshot.at - since < FREE_MS) return [];
+    return facts.holders.flatMap((one) => snapshot.sessionOf(facts.namespace, one) ?? []);
+  });
+}
+
+/** Processes that hold one lock for one task, and wait for another one in a second task, soon go on. */
+const LONG_TTLS = 2;
+/** With a long TTL, people should not have to wait for two of them. */
+const LONG_SECONDS = 30;
+const MOST_NAMED = 4;
+
+export function checkDeadlocks(snapshot: Snapshot): Trouble[] {
+  return lastingDeadlocks(snapshot).map(deadlocked);
+}
+
+/** Without those that probably end by themselves. */
+export function lastingDeadlocks(snapshot: Snapshot): DeadlockView[] {
+  const isLong = ({ session, waitsFor, waitedSeconds }: DeadlockMemberView): boolean => {
+    const ttl = snapshot.sessionNamed(waitsFor.namespace, session)?.ttlSeconds ?? Infinity;
+    return (waitedSeconds ?? 0) > Math.min(LONG_SECONDS, LONG_TTLS * ttl);
+  };
+  return deadlocksIn(snapshot).filter(
+    ({ proof, members }) => proof !== 'possible' || members.every(isLong),
+  );
+}
+
+export function deadlocked({ proof, members }: DeadlockView): Trouble {
+  const waits = members.map(
+    (member) =>
+      `${processOf(member)} holds ${member.holds.name} and waits for ${member.waitsFor.name}`,
+  );
+  const [first] = members;
+  const namespace = first?.holds.namespace ?? '';
+  const end = first?.pod
+    ? cmd`kubectl delete pod ${first.pod} -n ${namespace}`
+    : `end ${first ? processOf(first) : 'it'}`;
+  return {
+    check: 'deadlock',
+    level: proof === 'possible' ? 'warning' : 'bad',
+    message: `deadlock (${proof}): ${listed(waits, MOST_NAMED)}`,
+    remedy: `replace only one of these processes, and the others go on: ${end}`,
+    data: { namespace, proof, locks: members.map(({ holds }) => holds.name) },
+  };
+}
+
+function processOf({ pod, process, session }: DeadlockMemberView): string {
+  return pod ?? process ?? session;
+}

@@ -1,0 +1,193 @@
+import type { Cluster } from '../../kube/cluster.ts';
+import { ttlSeconds } from '../../util/duration.ts';
+import { isLeaseholdError } from '../../util/errors.ts';
+import { listSnapshot } from '../../inspect/list.ts';
+import { Snapshot } from '../../inspect/snapshot.ts';
+import { restartedOf } from '../../inspect/surroundings.ts';
+import { openCluster } from '../../cli-runtime/open-cluster.ts';
+import type { ClusterFlags } from '../../cli-runtime/connection-options.ts';
+import { EXIT } from '../../cli-runtime/exit-codes.ts';
+import { toType } from '../../cli-runtime/invocation.ts';
+import { jsonLines } from '../../cli-runtime/output/json.ts';
+import { counted } from '../../cli-runtime/output/mode-text.ts';
+import { paintStdout, type Colour } from '../../cli-runtime/output/paint.ts';
+import { print, printLines } from '../../cli-runtime/output/stdout.ts';
+import { printable } from '../../cli-runtime/output/text.ts';
+import { wrapped } from '../../cli-runtime/output/wrapped.ts';
+import { checkTokens } from './check-tokens.ts';
+import type { Finding, Level } from './finding.ts';
+import { checkGuard } from './check-guard.ts';
+import { checkReads, checkTtl, checkWrites } from './check-latency.ts';
+import { checkOperator } from './check-operator.ts';
+import { checkPermissions } from './check-permissions.ts';
+import {
+  checkClock,
+  checkConfiguration,
+  checkIdentity,
+  checkNamespace,
+  checkOwner,
+  checkProgram,
+  checkVersion,
+  reach,
+} from './check-server.ts';
+import { checkLeases } from './check-leases.ts';
+import { checkLockServers } from './check-lock-servers.ts';
+import { blockers, checkDeadlocks, checkStuck } from './check-stuck.ts';
+
+export interface DoctorFlags extends ClusterFlags {
+  readonly ttl: string;
+  readonly write?: true;
+  readonly verbose?: true;
+  readonly allNamespaces?: true;
+  readonly output?: 'json';
+}
+
+const COLOURS: Record<Level, Colour> = {
+  good: 'green',
+  info: 'dim',
+  warning: 'yellow',
+  bad: 'red',
+};
+const COLUMNS = 79;
+const INDENT = '         ';
+/** How many Pods it reads to find out whether a holder has ended. */
+const MOST_PODS = 20;
+
+export async function runDoctor(flags: DoctorFlags): Promise<number> {
+  const ttl = ttlSeconds(flags.ttl, '--ttl') * 1_000;
+  const findings: Finding[] = [];
+  for await (const finding of diagnose(flags, ttl)) {
+    findings.push(finding);
+    if (flags.verbose && flags.output !== 'json') await printLines(lines(finding));
+  }
+  const of = (wanted: Level): Finding[] => findings.filter(({ level }) => level === wanted);
+  const [bad, warnings] = [of('bad'), of('warning')];
+  if (flags.output === 'json') {
+    const numbers = { bad: bad.length, warnings: warnings.length };
+    await printLines(jsonLines({ kind: 'Diagnosis', ...numbers, findings }));
+  } else if (flags.verbose) {
+    await print(`\n${String(bad.length)} bad, ${counted(warnings.length, 'warning')}\n`);
+  } else {
+    await printLines([...bad, ...warnings].flatMap(lines));
+    const good = of('good').length;
+    const facts = of('info').length;
+    const rest = `${counted(good, 'check')} ${good === 1 ? 'is' : 'are'} good`;
+    await print(`${rest}, ${counted(facts, 'note')}: --verbose shows them\n`);
+  }
+  return bad.length === 0 ? 0 : EXIT.unhealthy;
+}
+
+/** Runs the checks one after the other, as a person reads them. Skips those that depend on one that failed. */
+async function* diagnose(flags: DoctorFlags, ttl: number): AsyncGenerator<Finding> {
+  yield checkProgram(process.versions.node);
+  let cluster: Cluster;
+  try {
+    cluster = await openCluster(flags);
+  } catch (error) {
+    yield misconfigured(error);
+    return;
+  }
+  try {
+    yield checkConfiguration(cluster, flags.allNamespaces ?? false);
+    const reached = await reach(cluster);
+    if ('check' in reached) {
+      yield reached;
+      return;
+    }
+    yield checkVersion(reached);
+    yield checkClock(reached);
+    const identity = await checkIdentity(cluster);
+    yield identity;
+    if (identity.level === 'bad') return;
+    const missing = flags.allNamespaces ? undefined : await checkNamespace(cluster);
+    if (missing) {
+      yield missing;
+      return;
+    }
+    yield await checkOwner(cluster);
+    yield* await checkPermissions(cluster);
+    yield* await checkWhatLeasesSay(cluster, flags);
+    const { finding, latency } = await checkReads(cluster, ttl);
+    yield finding;
+    if (flags.write) yield await checkWrites(cluster, ttl);
+    yield checkTtl(ttl, latency);
+    yield await checkTokens(cluster);
+    yield await checkGuard(cluster);
+    yield await checkOperator(cluster);
+  } finally {
+    cluster.transport.close();
+  }
+}
+
+/** Checks all that the Leases of the namespace say, or those of all namespaces. */
+async function checkWhatLeasesSay(
+  { transport, clock, namespace }: Cluster,
+  flags: DoctorFlags,
+): Promise<Finding[]> {
+  const isForAll = flags.allNamespaces ?? false;
+  try {
+    const scope = { namespace: isForAll ? undefined : namespace };
+    const { snapshot } = await listSnapshot(transport, clock, scope);
+    const findings: Finding[] = checkDeadlocks(snapshot);
+    const isDeadlocked = findings.length > 0;
+    const namespaces = isForAll
+      ? Map.groupBy(snapshot.facts, (one) => one.namespace)
+      : [[namespace, snapshot.facts] as const];
+    for (const [name, facts] of namespaces) {
+      if (isForAll && facts.every(({ kind }) => kind === 'other')) continue;
+      const one = new Snapshot(facts, snapshot.at);
+      const leases = checkLeases(name, one);
+      const restarted = await restartedOf(transport, blockers(one).slice(0, MOST_PODS));
+      const isBlocked = isDeadlocked || leases.some(({ level }) => level === 'bad');
+      const found = [
+        ...leases,
+        ...checkStuck(name, one, isBlocked, restarted),
+        ...(await checkLockServers({ ...flags, namespace: name }, name, one)),
+      ];
+      for (const finding of found) findings.push(isForAll ? inNamespace(name, finding) : finding);
+    }
+    return findings;
+  } catch (error) {
+    if (!isLeaseholdError(error)) throw error;
+    return [
+      {
+        check: 'leases',
+        level: 'warning',
+        message: `the Leases were not checked: ${error.message}`,
+        remedy:
+          error.code === 'FORBIDDEN'
+            ? 'add that rule, or ask somebody who may list Leases to run this'
+            : 'run it again once the API server answers',
+      },
+    ];
+  }
+}
+
+function inNamespace(namespace: string, finding: Finding): Finding {
+  const message = `namespace ${namespace}: ${finding.message}`;
+  return { ...finding, message, data: { namespace, ...finding.data } };
+}
+
+function misconfigured(error: unknown): Finding {
+  if (!isLeaseholdError(error)) throw error;
+  return {
+    check: 'configuration',
+    level: 'bad',
+    message: error.message,
+    remedy:
+      'set KUBECONFIG, pass --kubeconfig or --context, or give the Pod a service account (automountServiceAccountToken)',
+  };
+}
+
+function lines({ level, message, remedy }: Finding): string[] {
+  const [first = '', ...rest] = wrapped(printable(message), COLUMNS - INDENT.length);
+  return [
+    `${paintStdout(COLOURS[level], level.padEnd(INDENT.length - 1))} ${first}`,
+    ...rest.map((line) => INDENT + line),
+    ...(remedy === undefined
+      ? []
+      : wrapped(`-> ${printable(toType(remedy))}`, COLUMNS - INDENT.length).map(
+          (line) => INDENT + line,
+        )),
+  ];
+}

@@ -1,0 +1,231 @@
+import type { EntryView, HolderView, LockServerView, LockView, View } from '../../inspect/views.ts';
+import { cmd } from '../../cli-runtime/output/command-line.ts';
+import type { Surroundings } from './description.ts';
+import { serverPods } from './server-pods.ts';
+import { durationText, printable } from '../../cli-runtime/output/text.ts';
+
+/** Nobody needs advice about a wait that is shorter. */
+const SHORT_WAIT_SECONDS = 10;
+
+/** What is known besides the Leases. */
+type Known = Partial<Pick<Surroundings, 'restarted' | 'deadlock'>>;
+
+/** A sentence, or a command to copy. */
+export type Advice = string | { readonly command: string };
+
+/** What a person on call can do about it. Empty if nothing has to be done. */
+export function advice(view: View, { restarted, deadlock }: Known = {}): Advice[] {
+  switch (view.kind) {
+    case 'Lock':
+      if (deadlock) return [`${deadlock.message}.`, `Remedy: ${deadlock.remedy}`];
+      return (restarted && endedAdvice(view, restarted)) ?? lockAdvice(view);
+    case 'Session':
+      return view.state === 'overdue' && view.holds.length > 0
+        ? [
+            'If its process is gone, free its locks now instead of when somebody wants them:',
+            revocation(view.lease, view.namespace),
+          ]
+        : [];
+    case 'Election':
+      return view.state === 'overdue'
+        ? ['No candidate takes over: check whether any runs and can reach the API server.']
+        : view.state === 'led'
+          ? [
+              'To let another candidate lead, for example if the work hangs:',
+              { command: cmd`leasehold resign ${view.name} -n ${view.namespace}` },
+              'If the leader does not react, delete its Pod.',
+            ]
+          : [];
+    case 'Schedule':
+      return view.state === 'unreadable'
+        ? [
+            'The job does not run until the Lease can be read: correct its annotations. Without them, or without the Lease, a tick may run twice.',
+          ]
+        : view.paused
+          ? [
+              'Somebody has paused it. To let it run again:',
+              { command: cmd`leasehold resume ${view.name} -n ${view.namespace}` },
+            ]
+          : [];
+    case 'State':
+      return view.says === 'broken'
+        ? [
+            'A party gave up or died. When all parties know that, one of them starts again with reset().',
+          ]
+        : [];
+    case 'LockServer':
+      return serverAdvice(view);
+    case 'Other':
+      return [];
+  }
+}
+
+function serverAdvice({ name, namespace, state, servers }: LockServerView): Advice[] {
+  if (servers.length === 0) {
+    const { show } = serverPods(name, namespace);
+    return ['Applications wait until a server runs. See why its Pods do not:', { command: show }];
+  }
+  if (state !== 'serving') {
+    return ['Nothing, if a server has just ended: the others take over within seconds.'];
+  }
+  return ['To see its locks:', { command: cmd`leasehold ls --server ${name} -n ${namespace}` }];
+}
+
+function lockAdvice(view: LockView): Advice[] {
+  const { namespace, lease, queue } = view;
+  if (view.server !== undefined) return servedAdvice(view);
+  const [unreadable] = view.unreadableHolders;
+  if (unreadable !== undefined) {
+    const command = cmd`leasehold release ${lease} --force --attempt ${unreadable} -n ${namespace}`;
+    const holder = view.probableHolders.find(({ attempt }) => attempt === unreadable);
+    if (holder?.sessionState !== 'live') {
+      return [
+        'Find out who wrote that annotation; nobody gets the lock until it is removed:',
+        { command },
+      ];
+    }
+    const process = printable(holder.process ?? holder.session);
+    return [
+      `${process} lives, and probably holds it. End it first, or two could hold the lock:`,
+      ending(holder, namespace),
+      'When it has ended, remove the annotation. Nobody gets the lock before:',
+      { command },
+    ];
+  }
+  const holder = worst(view);
+  if (!holder) return limitAdvice(view) ?? idleAdvice(view);
+  if (holder.formatVersion > 1) {
+    return view.state === 'held'
+      ? []
+      : ['Use the version of leasehold that wrote the entry: older versions never change it.'];
+  }
+  switch (view.state) {
+    case 'overdue':
+      return queue.some((waiter) => waiter.sessionState === 'live')
+        ? ['Nothing: the first waiter takes it over, about one ttl after it began to wait.']
+        : [
+            'Nothing if nobody needs it: the next process that wants the lock gets it about one ttl later.',
+            'To free it now, if its process is gone:',
+            revocation(holder.session, namespace),
+          ];
+    case 'blank':
+      return [
+        holder.lockDelaySeconds === 0
+          ? 'Nothing: the next process that looks passes it on.'
+          : `Nothing: a waiter passes it on ${durationText(holder.lockDelaySeconds)} after it has noticed that.`,
+      ];
+    case 'void':
+      return ['Nothing: the next process that looks passes it on.'];
+    case 'missing':
+      return [
+        `A waiter passes it on ${durationText(holder.ttlSeconds)} after it has found the session missing. To do it now, if the process is gone:`,
+        { command: cmd`leasehold release ${lease} --force -n ${namespace}` },
+      ];
+    default:
+      return limitAdvice(view) ?? patienceAdvice(view);
+  }
+}
+
+/** The process of a holder has ended, and its ttl may be long. */
+function endedAdvice(
+  { holders, namespace }: LockView,
+  restarted: ReadonlySet<string>,
+): Advice[] | undefined {
+  const ended = holders.find(({ session }) => restarted.has(session));
+  if (!ended) return undefined;
+  return [
+    `${printable(ended.process ?? ended.session)} has taken it before its container was started again, so that process has ended. To free all its locks:`,
+    revocation(ended.session, namespace, true),
+  ];
+}
+
+/** Nobody holds it, and the first waiter should have taken it. */
+function idleAdvice({ queue, permits, namespace }: LockView): Advice[] {
+  const [first] = queue;
+  if (!first && permits === null) {
+    return [
+      'Nobody uses it, and its Lease should be gone. Programs whose role lacks the verb delete on leases leave it behind, and cannot take the lock again: see docs/permissions.md.',
+    ];
+  }
+  if (!first || (first.waitedSeconds ?? 0) < SHORT_WAIT_SECONDS) return [];
+  const { pod, process, session } = first;
+  return [
+    `Nobody holds it, and ${printable(process ?? session)} does not take it. Its log says why:`,
+    ...(pod === null ? [] : [{ command: cmd`kubectl logs ${pod} -n ${namespace}` }]),
+  ];
+}
+
+/** A lock server removes the dead by itself. */
+function servedAdvice(view: LockView): Advice[] {
+  return view.state === 'held' || view.state === 'free'
+    ? patienceAdvice(view)
+    : ['Nothing: the server frees it when it has not heard of that process for some seconds.'];
+}
+
+/** The holder that determines the state of the lock. */
+function worst({ holders, state }: LockView): HolderView | undefined {
+  return (
+    holders.find((holder) => (holder.void ? 'void' : holder.sessionState) === state) ?? holders[0]
+  );
+}
+
+/** The first waiter may want more permits than the semaphore has. */
+function limitAdvice({ permits, queue, lease, namespace }: LockView): Advice[] | undefined {
+  const [next] = queue;
+  const wanted = next?.permits ?? 0;
+  if (!permits || !next || wanted <= permits.limit) return undefined;
+  return [
+    'The next in the queue wants more permits than there are. If by mistake:',
+    {
+      command: cmd`leasehold resize ${lease} --permits ${String(wanted)} -n ${namespace}`,
+    },
+  ];
+}
+
+/** What to do if a holder lives, but keeps others waiting. */
+function patienceAdvice(view: LockView): Advice[] {
+  const { holders, queue, namespace } = view;
+  const [slowest] = holders.toSorted((a, b) => (b.heldSeconds ?? 0) - (a.heldSeconds ?? 0));
+  if (!slowest || (queue[0]?.waitedSeconds ?? 0) < SHORT_WAIT_SECONDS) return [];
+  const { process, session, releaseRequested, silentSeconds, sessionRemainingSeconds } = slowest;
+  if (silentSeconds !== null && view.server === undefined) {
+    const left = durationText(sessionRemainingSeconds ?? 0);
+    return [
+      `${printable(process ?? session)} has not renewed for ${durationText(silentSeconds)}, and has probably ended. A waiter takes the lock in ${left}.`,
+      'To free all its locks now, if its process is gone:',
+      revocation(session, namespace, true),
+    ];
+  }
+  const lock = [...words(view), '-n', namespace];
+  return [
+    `${printable(process ?? session)} holds it. If it should have released it by now:`,
+    releaseRequested === null
+      ? 'Ask it. It decides itself, so nothing can go wrong:'
+      : 'It was asked to release it, and decides itself. To ask again:',
+    { command: cmd`leasehold release ${lock} --ask` },
+    'Or replace its process. All its locks are free when it has ended:',
+    ending(slowest, namespace),
+    'Or take this lock from it. If it lives, two processes work until it notices:',
+    { command: cmd`leasehold release ${lock} --force` },
+  ];
+}
+
+function ending(
+  { process, session, pod }: Pick<EntryView, 'process' | 'session' | 'pod'>,
+  namespace: string,
+): Advice {
+  return pod === null
+    ? `end it on ${printable(process ?? session)}.`
+    : { command: cmd`kubectl delete pod ${pod} -n ${namespace}` };
+}
+
+/** The lock on a command line. */
+function words({ name, lease, server }: LockView): string[] {
+  return server === undefined ? [lease] : [name, '--server', server];
+}
+
+/** @param isSilent - whether it is known already that it does not renew */
+function revocation(session: string, namespace: string, isSilent = false): Advice {
+  const now = isSilent ? ['--now'] : [];
+  return { command: cmd`leasehold revoke ${session} ${now} -n ${namespace}` };
+}

@@ -1,0 +1,391 @@
+import type { TermEnding } from '../../protocol/last-term.ts';
+import type {
+  ElectionView,
+  EntryView,
+  EventView,
+  LastTermView,
+  LockServerView,
+  LockView,
+  OtherView,
+  ScheduleView,
+  SessionView,
+  StateView,
+  View,
+} from '../../inspect/views.ts';
+import type { Trouble } from '../doctor/finding.ts';
+import { advice } from './advice.ts';
+import { hangingLines } from '../../cli-runtime/output/wrapped.ts';
+import { scheduleState, stateCell } from './listing.ts';
+import { counted, isGroup, metadataText, modeText } from '../../cli-runtime/output/mode-text.ts';
+import { paintStdout, terminalWidth } from '../../cli-runtime/output/paint.ts';
+import { leftText, notesOf, queueLines } from './queue-lines.ts';
+import { earlierLines, lastFields, momentText, planFields, runFields } from './schedule-lines.ts';
+import { durationText, given, printable } from '../../cli-runtime/output/text.ts';
+
+/** What is known besides the Leases. */
+export interface Surroundings {
+  readonly nodes: ReadonlyMap<string, string>;
+  /** Sessions whose container has been started again, so that their process has ended. */
+  readonly restarted?: ReadonlySet<string>;
+  /** That the lock is part of. */
+  readonly deadlock?: Pick<Trouble, 'message' | 'remedy'> | undefined;
+  /** Undefined if they cannot be read. */
+  readonly events: readonly EventView[] | undefined;
+  /** The server's clock: milliseconds since the epoch. */
+  readonly at: number;
+}
+
+/** Name and text. A field without text is omitted. */
+type Field = readonly [name: string, text: string | undefined];
+
+/**
+ * The lines of `leasehold describe`.
+ *
+ * @param width - columns of the terminal; unlimited if undefined
+ */
+export function* description(
+  view: View,
+  surroundings: Surroundings,
+  width = terminalWidth(),
+): Generator<string> {
+  switch (view.kind) {
+    case 'Lock':
+      yield* lockLines(view, surroundings, width);
+      break;
+    case 'Election':
+      yield* fieldLines(electionFields(view));
+      yield* candidateLines(view);
+      break;
+    case 'Session':
+      yield* fieldLines(sessionFields(view, surroundings));
+      yield* nameLines('Holds', view.holds);
+      yield* nameLines('Waits for', view.waitsFor);
+      break;
+    case 'Schedule':
+      yield* scheduleLines(view);
+      break;
+    case 'State':
+      yield* fieldLines(stateFields(view));
+      if (view.queue.length > 0) {
+        yield '';
+        yield* fieldLines([['Waiting', 'the parties that have arrived']]);
+        yield* queueLines({ holders: [], queue: view.queue }, width);
+      }
+      break;
+    case 'LockServer':
+      yield* serverLines(view);
+      break;
+    case 'Other':
+      yield* fieldLines(otherFields(view));
+      break;
+  }
+  yield* eventLines(surroundings, width);
+  const todo = advice(view, surroundings);
+  if (todo.length === 0) return;
+  yield '';
+  yield paintStdout('bold', 'What to do');
+  for (const item of todo) {
+    if (typeof item === 'string') yield* hangingLines('  ', item, width);
+    else yield `  ${item.command}`;
+  }
+}
+
+function* lockLines(
+  view: LockView,
+  surroundings: Surroundings,
+  width: number | undefined,
+): Generator<string> {
+  yield* fieldLines([
+    ['Lock', printable(view.name)],
+    ...whereFields(view),
+    ['State', coloured(view.state)],
+    ...holdersFields(view),
+  ]);
+  for (const holder of view.holders) {
+    const { lockDelaySeconds: delay, releaseRequested: reason } = holder;
+    const why = reason ? `: ${printable(reason)}` : '';
+    yield '';
+    yield* fieldLines([
+      ['Holder', printable(holder.session)],
+      ['  Process', processText(holder, surroundings)],
+      ['  Held', sinceText(holder.heldSeconds, holder.since)],
+      ['  Session', sessionText(holder)],
+      ['  Attempt', attemptText(holder)],
+      ['  Delay', delay ? `stays taken for ${durationText(delay)} after its death` : undefined],
+      ['  Metadata', metadataText(holder)],
+      ['  Asked', reason === null ? undefined : `to release it${why}`],
+      ['  Fence', holder.fence ?? 'not in the record yet'],
+      ...notesOf(holder).map((note): Field => ['  Note', note]),
+    ]);
+  }
+  for (const id of view.unreadableHolders) {
+    const annotation = `holder.leasehold.dev/${printable(id)}`;
+    yield '';
+    yield* fieldLines([
+      ['Holder', paintStdout('red', `unreadable: annotation ${annotation}`)],
+      ...view.probableHolders
+        .filter(({ attempt }) => attempt === id)
+        .flatMap((probable): Field[] => [
+          ['  Probably', processText(probable, surroundings)],
+          ['  Session', `${probable.session}: ${coloured(probable.sessionState)}`],
+        ]),
+    ]);
+  }
+  yield '';
+  yield* fieldLines([['Queue', view.queue.length === 0 ? 'nobody waits' : waiting(view)]]);
+  if (view.queue.length > 0) yield* queueLines(view, width);
+  const more = (view.waiting ?? 0) - view.queue.length;
+  if (more > 0) yield `  and ${String(more)} more`;
+  const ignored = view.unreadableQueue.map(printable).join(', ');
+  if (view.unreadableQueue.length > 0) {
+    yield* fieldLines([['Ignored', `unreadable queue entries: ${ignored}`]]);
+  }
+}
+
+/** The number of holders, if several can hold the lock. */
+function holdersFields(view: LockView): Field[] {
+  const { mode, permits, holders, holding = holders.length } = view;
+  if (permits) {
+    const { held, limit, stated, resized } = permits;
+    const excess = held > limit ? `, ${String(held - limit)} too many: they are kept` : '';
+    const change = `to ${counted(limit, 'permit')}; its programs state ${String(stated)}`;
+    return [
+      ['Permits', `${String(held)} of ${String(limit)} held${excess}`],
+      ['Resized', resized ? change : undefined],
+    ];
+  }
+  if (isGroup({ holders })) return [['Members', String(holders.length)]];
+  if (mode !== 'shared' || holders.length === 0) return [];
+  return [['Readers', `${String(holding)}; a writer waits until there is none`]];
+}
+
+function attemptText(entry: EntryView): string {
+  const how = entry.permits === null ? `mode ${printable(entry.mode)}` : modeText(entry);
+  return `${printable(entry.attempt)}, ${how}`;
+}
+
+function waiting({ queue, longestWaitSeconds, waiting: all = queue.length }: LockView): string {
+  const longest = given(longestWaitSeconds, (wait) => `, the longest for ${durationText(wait)}`);
+  return `${String(all)} waiting${longest ?? ''}; they go in this order`;
+}
+
+function* scheduleLines(view: ScheduleView): Generator<string> {
+  yield* fieldLines([
+    ['Schedule', printable(view.name)],
+    ...whereFields(view),
+    ['State', coloured(scheduleState(view))],
+    ['Unreadable', given(view.unreadable, printable)],
+    ...planFields(view),
+  ]);
+  if (view.run) {
+    yield '';
+    yield* fieldLines(runFields(view.run, coloured(view.run.sessionState)));
+  }
+  yield '';
+  yield* fieldLines(lastFields(view.last));
+  const earlier = earlierLines(view);
+  if (earlier.length === 0) return;
+  yield '';
+  yield 'Earlier runs';
+  yield* earlier;
+}
+
+function* serverLines(view: LockServerView): Generator<string> {
+  const { servers, parts, partsWithoutServer } = view;
+  const missing = partsWithoutServer.length;
+  const without = missing === 0 ? '' : `; ${String(missing)} of them have no server`;
+  yield* fieldLines([
+    ['Lock server', printable(view.name)],
+    ...whereFields(view),
+    ['State', coloured(view.state)],
+    ['Parts', `${String(parts)}${without}`],
+    ['Servers', servers.length === 0 ? 'none runs' : String(servers.length)],
+  ]);
+  for (const { session, sessionState, pod, address, parts: own } of servers) {
+    const where = pod === null ? '' : `, Pod ${printable(pod)}`;
+    const state = sessionState === 'live' ? '' : `, ${coloured(sessionState)}`;
+    yield `  ${printable(session)}${where}: ${printable(address ?? '?')}, ${counted(own, 'part')}${state}`;
+  }
+}
+
+function electionFields(view: ElectionView): Field[] {
+  const { leader, last } = view;
+  const renewed = given(view.renewedAgoSeconds, (ago) => `${durationText(ago)} ago`) ?? 'never';
+  const overdue = `overdue after ${durationText(view.leaseDurationSeconds)}`;
+  const whom = given(view.resignTo, (name) => `, for ${printable(name)}`) ?? '';
+  return [
+    ['Election', printable(view.name)],
+    ...whereFields(view),
+    ['State', coloured(view.state)],
+    ['Leader', given(leader, printable) ?? 'nobody'],
+    ['Leads', given(leader, () => sinceText(view.ledSeconds, view.since))],
+    ['Renewed', given(leader, () => `${renewed}; ${overdue}`)],
+    ['Released', last ? undefined : given(view.released, (at) => `at ${momentText(at)}`)],
+    ['Before', given(last, ({ leader: who }) => printable(who))],
+    ['  Ended', given(last, lastTermText)],
+    ['Changes', `${String(view.transitions)} of leader so far`],
+    ['Transfer', given(view.transferTo, (to) => `the last leader asks for ${printable(to)}`)],
+    ['Resign', view.resignRequested ? `the leader was asked to${whom}` : undefined],
+    ['Strategy', given(view.strategy, (by) => `${printable(by)}: the API server picks the leader`)],
+    ['Preferred', given(view.preferredHolder, printable)],
+    ['Value', given(view.value, printable)],
+    ['Priority', given(view.priority, String)],
+  ];
+}
+
+const ENDINGS: Readonly<Partial<Record<string, string>>> = {
+  resigned: 'it resigned',
+  asked: 'it was asked to resign',
+  unhealthy: 'its health check failed',
+  stopped: 'its process stopped',
+  ended: 'its process had ended',
+  forced: 'leasehold resign --force',
+  silent: 'it stopped renewing',
+} satisfies Record<TermEnding, string>;
+
+function lastTermText({ endedAgoSeconds, ended, reason }: LastTermView): string {
+  return `${agoText(endedAgoSeconds, ended)}: ${ENDINGS[reason] ?? printable(reason)}`;
+}
+
+/** Only candidates with a priority are in the list. */
+function* candidateLines({ candidates, leader }: ElectionView): Generator<string> {
+  if (candidates.length === 0) return;
+  yield '';
+  const listed = `${String(candidates.length)} with a priority, the best first`;
+  yield* fieldLines([['Candidates', listed]]);
+  for (const { identity, priority, session, sessionState } of candidates) {
+    const leads = identity === leader ? ', leads' : '';
+    const state = sessionState === 'live' ? '' : `: ${coloured(sessionState)}`;
+    yield `  ${printable(identity)}: priority ${String(priority)}${leads}, session ${printable(session)}${state}`;
+  }
+}
+
+function sessionFields(view: SessionView, surroundings: Surroundings): Field[] {
+  const { voidAttempts } = view;
+  const left = given(view.remainingSeconds, (seconds) =>
+    seconds < 0 ? `, overdue for ${durationText(-seconds)}` : `, ${durationText(seconds)} left`,
+  );
+  return [
+    ['Session', view.lease],
+    ['Namespace', view.namespace],
+    ['State', coloured(view.state)],
+    ['Process', view.process === null ? 'none: revoked' : processText(view, surroundings)],
+    ['Began', agoText(view.ageSeconds, view.started)],
+    ['Renewed', agoText(view.renewedAgoSeconds, view.renewed)],
+    ['Ttl', durationText(view.ttlSeconds) + (left ?? '')],
+    ['Void', voidAttempts.map(printable).join(' ') || undefined],
+    ['Challenge', given(view.challenge, (id) => `a waiter asks whether it knows ${printable(id)}`)],
+  ];
+}
+
+function stateFields(view: StateView): Field[] {
+  const { what, says, writes, changed, changedAgoSeconds } = view;
+  return [
+    [what === null ? 'State' : titleOf(what), printable(view.name)],
+    ...whereFields(view),
+    ['Says', coloured(printable(says))],
+    ['Changed', agoText(changedAgoSeconds, changed)],
+    ['Writes', `${String(writes)} so far`],
+  ];
+}
+
+function titleOf(kind: string): string {
+  return printable(kind.slice(0, 1).toUpperCase() + kind.slice(1));
+}
+
+function otherFields(view: OtherView): Field[] {
+  return [
+    ['Lease', view.lease],
+    ['Namespace', view.namespace],
+    ['What', `${view.description}: no lock, election or session`],
+    ['Holder', given(view.holder, printable) ?? 'none'],
+    ['Renewed', agoText(view.renewedAgoSeconds, view.renewed)],
+  ];
+}
+
+function whereFields(
+  view: LockView | ElectionView | ScheduleView | StateView | LockServerView,
+): Field[] {
+  const { namespace, name, lease } = view;
+  if (view.kind === 'Lock' && view.server !== undefined) {
+    return [
+      ['Namespace', namespace],
+      ['Server', printable(view.server)],
+    ];
+  }
+  return [
+    ['Namespace', namespace],
+    ['Lease', lease === name ? undefined : lease],
+  ];
+}
+
+function processText(
+  { process, pod }: { readonly process: string | null; readonly pod: string | null },
+  { nodes }: Surroundings,
+): string {
+  if (process === null) return 'unknown';
+  const node = pod === null ? undefined : nodes.get(pod);
+  const where = node === undefined ? '' : ` on node ${printable(node)}`;
+  if (pod === null) return printable(process);
+  return pod === process
+    ? `Pod ${printable(pod)}${where}`
+    : `${printable(process)}, Pod ${printable(pod)}${where}`;
+}
+
+function sessionText(entry: EntryView): string {
+  const { sessionState } = entry;
+  const old = given(entry.sessionAgeSeconds, (age) => `, ${durationText(age)} old`) ?? '';
+  switch (sessionState) {
+    case 'live':
+      return `live: ${leftText(entry)} of its ttl left${old}${entry.silentSeconds === null ? '' : ', has missed a renewal'}`;
+    case 'overdue':
+      return `${coloured('overdue')}: not renewed for ${leftText(entry).replace('-', '')} beyond its ttl${old}`;
+    case 'blank':
+      return `${coloured('blank')}: revoked, dead for everybody${old}`;
+    case 'missing':
+      return `${coloured('missing')}: its Lease is gone, or was made again`;
+  }
+}
+
+function coloured(state: string): string {
+  const { text, colour } = stateCell(state);
+  return colour === undefined ? text : paintStdout(colour, text);
+}
+
+function sinceText(seconds: number | null, moment: string | null): string {
+  if (seconds === null || moment === null) return 'the Lease does not say since when';
+  return `for ${durationText(seconds)}, since ${momentText(moment)}`;
+}
+
+function agoText(seconds: number | null, moment: string | null): string {
+  if (seconds === null || moment === null) return 'never, as far as the Lease says';
+  return `${durationText(seconds)} ago, at ${momentText(moment)}`;
+}
+
+function* eventLines({ events, at }: Surroundings, width: number | undefined): Generator<string> {
+  const known = events?.length === 0 ? 'none' : 'the latest last';
+  const forbidden = 'cannot be read; that needs the verb list on events';
+  yield '';
+  yield* fieldLines([['Events', events ? known : forbidden]]);
+  for (const { time, reason, message, type, count } of events ?? []) {
+    const age = time === null ? '?' : durationText(Math.max(0, (at - Date.parse(time)) / 1_000));
+    const what = `${reason}${count > 1 ? ` (${String(count)} times)` : ''}: ${message}`;
+    for (const line of hangingLines(`  ${age.padEnd(6)} `, printable(what), width)) {
+      yield type === 'Warning' ? paintStdout('yellow', line) : line;
+    }
+  }
+}
+
+function* nameLines(title: string, names: readonly string[]): Generator<string> {
+  yield '';
+  yield* fieldLines([[title, names.length === 0 ? 'no lock' : `${String(names.length)} of:`]]);
+  for (const name of names) yield `  ${printable(name)}`;
+}
+
+const FIELD_WIDTH = 11;
+
+function* fieldLines(fields: readonly Field[]): Generator<string> {
+  for (const [name, text] of fields) {
+    if (text !== undefined) yield `${paintStdout('dim', name.padEnd(FIELD_WIDTH))} ${text}`;
+  }
+}

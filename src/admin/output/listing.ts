@@ -1,0 +1,249 @@
+import type { Facts } from '../../inspect/facts.ts';
+import type { Snapshot } from '../../inspect/snapshot.ts';
+import type {
+  DeadlockMemberView,
+  DeadlockView,
+  ElectionView,
+  LockServerView,
+  LockView,
+  OtherView,
+  ScheduleView,
+  SessionView,
+  StateView,
+  View,
+} from '../../inspect/views.ts';
+import { holdersText } from '../../cli-runtime/output/mode-text.ts';
+import { paintStdout, terminalWidth, type Colour } from '../../cli-runtime/output/paint.ts';
+import { whenText } from './schedule-lines.ts';
+import { tableLines, type Cell, type Column } from '../../cli-runtime/output/table.ts';
+import { durationText } from '../../cli-runtime/output/text.ts';
+
+export interface ListingStyle {
+  /** Whether to show the namespace of each row. */
+  readonly namespaces: boolean;
+  readonly wide: boolean;
+  /** Whether tables have a line of titles; `true` by default. */
+  readonly titles?: boolean;
+}
+
+/** The lines of `leasehold ls`: one table for each kind of Lease that exists. */
+export function* listing(
+  snapshot: Snapshot,
+  facts: readonly Facts[],
+  style: ListingStyle,
+): Generator<string, void, undefined> {
+  let isFirst = true;
+  for (const [kind, columns] of TABLES) {
+    const ofKind = facts.filter((one) => one.kind === kind);
+    if (ofKind.length === 0) continue;
+    if (!isFirst && style.titles !== false) yield '';
+    isFirst = false;
+    // Creates the views during each iteration, so that not all of them are in memory.
+    const rows = { [Symbol.iterator]: () => snapshot.views(ofKind) };
+    yield* styledLines(style.namespaces ? [namespaceColumn, ...columns] : columns, rows, style);
+  }
+}
+
+function styledLines<Row>(
+  columns: readonly Column<Row>[],
+  rows: Iterable<Row>,
+  { wide, titles }: ListingStyle,
+): Iterable<string> {
+  const shown = columns.filter((column) => wide || !column.wide);
+  return tableLines(shown, rows, wide ? undefined : terminalWidth(), paintStdout, titles);
+}
+
+const COLOURS: Readonly<Record<string, Colour>> = {
+  overdue: 'yellow',
+  paused: 'yellow',
+  blank: 'red',
+  missing: 'red',
+  void: 'red',
+  unreadable: 'red',
+  broken: 'red',
+  partial: 'yellow',
+  down: 'red',
+};
+
+export function stateCell(state: string): Cell {
+  return { text: state, colour: COLOURS[state] };
+}
+
+const namespaceColumn: Column<View> = {
+  title: 'NAMESPACE',
+  cell: ({ namespace }) => namespace,
+  shrinks: true,
+};
+
+const lockColumns: readonly Column<LockView>[] = [
+  { title: 'LOCK', cell: ({ name }) => name, shrinks: true },
+  { title: 'HOLDER', cell: holdersText, shrinks: true },
+  { title: 'STATE', cell: ({ state }) => stateCell(state) },
+  { title: 'HELD', cell: ({ holders }) => duration(longest(holders)) },
+  { title: 'WAITERS', cell: ({ queue, waiting }) => String(waiting ?? queue.length) },
+  { title: 'LONGEST', cell: (lock) => duration(lock.longestWaitSeconds), expendable: 1 },
+  { title: 'PROCESS', cell: processesText, wide: true },
+  { title: 'TTL LEFT', cell: ({ holders }) => duration(leastLeft(holders)), wide: true },
+  { title: 'MODE', cell: ({ mode }) => mode ?? '-', wide: true },
+  { title: 'FENCE', cell: ({ holders }) => latestFence(holders) ?? '-', wide: true },
+  { title: 'LEASE', cell: ({ lease }) => lease || '-', wide: true },
+];
+
+const electionColumns: readonly Column<ElectionView>[] = [
+  { title: 'ELECTION', cell: ({ name }) => name, shrinks: true },
+  { title: 'LEADER', cell: ({ leader }) => leader ?? '-', shrinks: true },
+  { title: 'STATE', cell: ({ state }) => stateCell(state) },
+  { title: 'SINCE', cell: ({ ledSeconds }) => duration(ledSeconds) },
+  { title: 'CHANGES', cell: ({ transitions }) => String(transitions), expendable: 1 },
+  { title: 'RENEWED', cell: ({ renewedAgoSeconds }) => ago(renewedAgoSeconds) },
+  { title: 'DURATION', cell: (view) => duration(view.leaseDurationSeconds), wide: true },
+  { title: 'TRANSFER TO', cell: (view) => view.transferTo ?? view.resignTo ?? '-', wide: true },
+  { title: 'STRATEGY', cell: ({ strategy }) => strategy ?? '-', wide: true },
+  { title: 'LEASE', cell: ({ lease }) => lease, wide: true },
+];
+
+const scheduleColumns: readonly Column<ScheduleView>[] = [
+  { title: 'SCHEDULE', cell: ({ name }) => name, shrinks: true },
+  { title: 'STATE', cell: (view) => stateCell(scheduleState(view)) },
+  { title: 'LAST', cell: ({ last }) => ago(last?.beganAgoSeconds ?? null) },
+  { title: 'OUTCOME', cell: outcomeCell },
+  { title: 'BY', cell: ({ run, last }) => (run ?? last)?.process ?? '-', shrinks: true },
+  { title: 'NEXT', cell: ({ nextSeconds, paused }) => duration(paused ? null : nextSeconds) },
+  { title: 'WHEN', cell: whenText, wide: true },
+  { title: 'TOOK', cell: ({ last }) => duration(last?.tookSeconds), wide: true },
+  { title: 'LEASE', cell: ({ lease }) => lease, wide: true },
+];
+
+const sessionColumns: readonly Column<SessionView>[] = [
+  { title: 'SESSION', cell: ({ lease }) => lease, shrinks: true },
+  { title: 'STATE', cell: ({ state }) => stateCell(state) },
+  { title: 'AGE', cell: ({ ageSeconds }) => duration(ageSeconds) },
+  { title: 'TTL LEFT', cell: ({ remainingSeconds }) => duration(remainingSeconds) },
+  { title: 'HOLDS', cell: ({ holds }) => String(holds.length) },
+  { title: 'WAITS', cell: ({ waitsFor }) => String(waitsFor.length) },
+  { title: 'PROCESS', cell: ({ process }) => process ?? '-', wide: true },
+  { title: 'TTL', cell: ({ ttlSeconds }) => duration(ttlSeconds), wide: true },
+  { title: 'POD', cell: ({ pod }) => pod ?? '-', wide: true },
+  { title: 'VOID', cell: ({ voidAttempts }) => String(voidAttempts.length), wide: true },
+];
+
+const stateColumns: readonly Column<StateView>[] = [
+  { title: 'STATE', cell: ({ name }) => name, shrinks: true },
+  { title: 'KIND', cell: ({ what }) => what ?? '-' },
+  { title: 'SAYS', cell: ({ says }) => stateCell(says) },
+  { title: 'CHANGED', cell: ({ changedAgoSeconds }) => ago(changedAgoSeconds), expendable: 1 },
+  { title: 'WRITES', cell: ({ writes }) => String(writes), wide: true },
+  { title: 'LEASE', cell: ({ lease }) => lease, wide: true },
+];
+
+const serverColumns: readonly Column<LockServerView>[] = [
+  { title: 'LOCK SERVER', cell: ({ name }) => name, shrinks: true },
+  { title: 'STATE', cell: ({ state }) => stateCell(state) },
+  { title: 'SERVERS', cell: ({ servers }) => String(servers.length) },
+  {
+    title: 'PARTS SERVED',
+    cell: ({ parts, partsWithoutServer }) =>
+      `${String(parts - partsWithoutServer.length)} of ${String(parts)}`,
+  },
+  {
+    title: 'ADDRESSES',
+    cell: ({ servers }) => servers.map(({ address }) => address ?? '?').join(' ') || '-',
+    wide: true,
+  },
+  { title: 'LEASE', cell: ({ lease }) => lease, wide: true },
+];
+
+const otherColumns: readonly Column<OtherView>[] = [
+  { title: 'OTHER LEASE', cell: ({ name }) => name, shrinks: true },
+  { title: 'WHAT', cell: ({ description }) => description },
+  { title: 'HOLDER', cell: ({ holder }) => holder ?? '-', shrinks: true, expendable: 1 },
+  { title: 'RENEWED', cell: ({ renewedAgoSeconds }) => ago(renewedAgoSeconds) },
+];
+
+const TABLES: readonly (readonly [kind: Facts['kind'], columns: readonly Column<View>[]])[] = [
+  ['lock', lockColumns],
+  ['election', electionColumns],
+  ['schedule', scheduleColumns],
+  ['state', stateColumns],
+  ['server', serverColumns],
+  ['session', sessionColumns],
+  ['other', otherColumns],
+];
+
+/** A run of a paused job goes on. */
+export function scheduleState({ state, paused }: ScheduleView): string {
+  return paused && state === 'idle' ? 'paused' : state;
+}
+
+function outcomeCell({ last }: ScheduleView): Cell {
+  const isWell = !last || last.outcome === 'done' || last.outcome === 'stopped';
+  return { text: last?.outcome ?? '-', colour: isWell ? undefined : 'red' };
+}
+
+function processesText({ holders }: LockView): string {
+  const [first, ...others] = new Set(holders.map(({ process }) => process ?? '?'));
+  if (first === undefined) return '-';
+  return others.length === 0 ? first : `${first} +${String(others.length)}`;
+}
+
+function longest(holders: LockView['holders']): number | undefined {
+  const spans = holders.flatMap(({ heldSeconds }) => heldSeconds ?? []);
+  return spans.length === 0 ? undefined : Math.max(...spans);
+}
+
+/** What is left of the TTL of the holder that expires first. */
+function leastLeft(holders: LockView['holders']): number | undefined {
+  const spans = holders.flatMap(({ sessionRemainingSeconds: left }) => left ?? []);
+  return spans.length === 0 ? undefined : Math.min(...spans);
+}
+
+function latestFence(holders: LockView['holders']): string | undefined {
+  const fences = holders.flatMap(({ fence }) => fence ?? []);
+  return fences.reduce<string | undefined>(
+    (most, fence) => (most !== undefined && BigInt(most) >= BigInt(fence) ? most : fence),
+    undefined,
+  );
+}
+
+function duration(seconds: number | null | undefined): string {
+  return seconds === null || seconds === undefined ? '-' : durationText(seconds);
+}
+
+function ago(seconds: number | null): string {
+  return seconds === null ? '-' : `${durationText(seconds)} ago`;
+}
+
+interface DeadlockRow {
+  readonly number: number;
+  readonly proof: DeadlockView['proof'];
+  readonly member: DeadlockMemberView;
+}
+
+const PROOF_COLOURS: Readonly<Record<DeadlockView['proof'], Colour | undefined>> = {
+  certain: 'red',
+  likely: 'yellow',
+  possible: undefined,
+};
+
+/** A table with one line for each waiter in a deadlock. */
+export function deadlockLines(
+  deadlocks: readonly DeadlockView[],
+  style: ListingStyle,
+): Iterable<string> {
+  const rows = deadlocks.flatMap(({ proof, members }, index) =>
+    members.map((member): DeadlockRow => ({ number: index + 1, proof, member })),
+  );
+  const nameOf = ({ namespace, name }: DeadlockMemberView['holds']): string =>
+    style.namespaces ? `${namespace}/${name}` : name;
+  const columns: readonly Column<DeadlockRow>[] = [
+    { title: 'DEADLOCK', cell: ({ number }) => String(number) },
+    { title: 'PROOF', cell: ({ proof }) => ({ text: proof, colour: PROOF_COLOURS[proof] }) },
+    { title: 'SESSION', cell: ({ member }) => member.session, shrinks: true },
+    { title: 'HOLDS', cell: ({ member }) => nameOf(member.holds), shrinks: true },
+    { title: 'WAITS FOR', cell: ({ member }) => nameOf(member.waitsFor), shrinks: true },
+    { title: 'WAITED', cell: ({ member }) => duration(member.waitedSeconds) },
+    { title: 'PROCESS', cell: ({ member }) => member.process ?? '-', wide: true },
+    { title: 'ATTEMPT', cell: ({ member }) => member.attempt, wide: true },
+  ];
+  return styledLines(columns, rows, style);
+}

@@ -1,0 +1,100 @@
+import type { LastRunView, RunView, ScheduleView } from '../../inspect/views.ts';
+import { durationText, given, printable, shortened } from '../../cli-runtime/output/text.ts';
+
+/** The errors of earlier runs are shortened to this width. */
+const EARLIER_COLUMNS = 60;
+
+export function whenText({ everySeconds, cron, timeZone }: ScheduleView): string {
+  if (everySeconds !== null) return `every ${durationText(everySeconds)}`;
+  return cron === null ? '-' : `${printable(cron)} ${printable(timeZone ?? '')}`;
+}
+
+/** Such as `since 2026-11-21 02:00:00Z, by mia: migration 42`. Empty if nothing is known. */
+export function pauseText(
+  view: Pick<ScheduleView, 'pausedSince' | 'pausedBy' | 'pausedReason'>,
+): string {
+  const since = given(view.pausedSince, (at) => `since ${momentText(at)}`);
+  const by = given(view.pausedBy, (name) => `by ${printable(name)}`);
+  const known = [since, by].filter((part) => part !== undefined).join(', ');
+  return [known, given(view.pausedReason, printable)].filter(Boolean).join(': ');
+}
+
+type Fields = readonly (readonly [name: string, text: string | undefined])[];
+
+export function planFields(view: ScheduleView): Fields {
+  const { atMostSeconds, atLeastSeconds, catchUp, next, nextSeconds } = view;
+  const { retries, backoffSeconds, paused } = view;
+  const limits = [
+    given(atMostSeconds, (most) => `a run may take ${durationText(most)}`) ?? [],
+    atLeastSeconds ? `the next begins ${durationText(atLeastSeconds)} later at the earliest` : [],
+  ].flat();
+  const missed = catchUp === 'last' ? 'the last of them is run late' : 'left out';
+  const pause = spanText(backoffSeconds ?? 0);
+  const again = `up to ${String(retries)} of a run that fails, the first after ${pause}`;
+  const due = next === null ? '' : `in ${durationText(nextSeconds ?? 0)}, at ${momentText(next)}`;
+  return [
+    ['Paused', pauseText(view) || undefined],
+    ['When', whenText(view)],
+    ['Limits', limits.join('; ') || undefined],
+    ['Missed', catchUp ? missed : undefined],
+    ['Retries', retries ? again : undefined],
+    ['Next', paused ? undefined : due || undefined],
+  ];
+}
+
+export function runFields(run: RunView, sessionText: string): Fields {
+  return [
+    ['Runs', `for ${durationText(run.ranSeconds)}, since ${momentText(run.began)}`],
+    ['  Tick', tickText(run)],
+    ['  Process', printable(run.process)],
+    ['  Session', `${printable(run.session)}, ${sessionText}`],
+    ['  Attempt', printable(run.attempt)],
+    ['  Fence', run.fence],
+  ];
+}
+
+export function lastFields(last: LastRunView | null): Fields {
+  if (!last) return [['Last run', 'none yet']];
+  const took = given(last.tookSeconds, (seconds) => `, after ${spanText(seconds)}`) ?? '';
+  const ended = given(last.ended, (at) => `at ${momentText(at)}${took}`);
+  const message = given(last.message, (text) => `: ${printable(text)}`) ?? '';
+  return [
+    ['Last run', `${last.outcome}${message}`],
+    ['  Tick', tickText(last)],
+    ['  Began', `${durationText(last.beganAgoSeconds)} ago, at ${momentText(last.began)}`],
+    ['  Ended', ended ?? 'its process did not say'],
+    ['  Process', printable(last.process)],
+  ];
+}
+
+/** The runs before the last one, one a line. */
+export function earlierLines({ lastRuns }: ScheduleView): string[] {
+  return lastRuns.slice(1).map((run) => {
+    const took = given(run.tookSeconds, (seconds) => ` after ${spanText(seconds)}`) ?? '';
+    const message =
+      given(run.message, (text) => `: ${shortened(printable(text), EARLIER_COLUMNS)}`) ?? '';
+    const how = `${run.outcome}${took} in ${printable(run.process)}${notesOf(run)}`;
+    return `  ${momentText(run.tick)}  ${how}${message}`;
+  });
+}
+
+function tickText(run: LastRunView | RunView): string {
+  return momentText(run.tick) + notesOf(run);
+}
+
+function notesOf({ tryNumber, triggered }: LastRunView | RunView): string {
+  const notes = [
+    ...(triggered ? ['triggered by hand'] : []),
+    ...(tryNumber > 1 ? [`try ${String(tryNumber)}`] : []),
+  ];
+  return notes.length === 0 ? '' : ` (${notes.join(', ')})`;
+}
+
+/** Many runs take less than a second. */
+function spanText(seconds: number): string {
+  return seconds < 1 ? `${String(Math.round(seconds * 1_000))}ms` : durationText(seconds);
+}
+
+export function momentText(moment: string): string {
+  return moment.replace(/\.\d+Z$/, 'Z').replace('T', ' ');
+}

@@ -1,0 +1,173 @@
+import { pause } from '../../util/clock.ts';
+import {
+  hasTerms,
+  checkElection,
+  isFree,
+  released,
+  resignRequest,
+  termOf,
+  withResignRequest,
+} from '../../protocol/election-lease.ts';
+import { LeaseholdError } from '../../util/errors.ts';
+import { microTime, ROLE_LABEL, type Lease } from '../../protocol/lease.ts';
+import { ASKER } from '../../kube/lease/lease-api.ts';
+import { isMissing } from '../../kube/outcome.ts';
+import { errorOf, foundBy, isTemporary } from '../../kube/status-error.ts';
+import { compareAndSwap, type Workshop } from '../../kube/lease/compare-and-swap.ts';
+
+/** The term of a leader, as the user saw it. */
+export interface ShownTerm {
+  readonly lease: Lease;
+  /** The server's clock when it returned the Lease: milliseconds since the epoch. */
+  readonly serverTime: number | undefined;
+}
+
+export type Asked =
+  /** The Lease with the request, or after the forced release. */
+  | { readonly kind: 'written'; readonly lease: Lease }
+  /** The term has ended. `inDoubt`: perhaps by this call, whose answer was lost. */
+  | { readonly kind: 'over'; readonly lease: Lease | undefined; readonly inDoubt: boolean };
+
+export type Awaited =
+  | {
+      readonly kind: 'resigned';
+      /** The Lease of the next leader. Undefined if there was none within the time. */
+      readonly lease: Lease | undefined;
+    }
+  | {
+      readonly kind: 'still-leads';
+      /** Whether the leader has renewed since it was asked. */
+      readonly renewed: boolean;
+    };
+
+const LOOK_EVERY_MS = 200;
+
+/**
+ * Reads the term that goes on, or the last one if nobody leads. Sends one GET.
+ *
+ * @returns undefined if there is no Lease
+ * @throws LeaseholdError `FOREIGN_LEASE` if the Lease is a lock, a session, or an election that the
+ * API server decides; or if it cannot be read
+ */
+export async function findLeader(workshop: Workshop, name: string): Promise<ShownTerm | undefined> {
+  const read = foundBy(await workshop.api.get(name), `election ${name}`);
+  if (!read) return undefined;
+  const lease = read.body;
+  const role = lease.metadata.labels?.[ROLE_LABEL];
+  if (role !== undefined) {
+    throw new LeaseholdError(
+      'FOREIGN_LEASE',
+      `Lease ${name} is a ${role} of leasehold and no election${role === 'lock' ? ': see leasehold release' : role === 'session' ? ': see leasehold revoke' : ''}`,
+    );
+  }
+  checkElection(lease);
+  if (!hasTerms(lease)) {
+    throw new LeaseholdError(
+      'FOREIGN_LEASE',
+      `Lease ${name} does not say since when its holder has it (spec.acquireTime), so it is a heartbeat and no election`,
+    );
+  }
+  return { lease, serverTime: read.serverTime };
+}
+
+/**
+ * Asks the leader of this term to resign. A leader of a later term is not asked.
+ *
+ * @throws LeaseholdError if the write fails, or its result is unknown
+ */
+export function askToResign(
+  workshop: Workshop,
+  term: ShownTerm,
+  to: string | undefined,
+): Promise<Asked> {
+  return rewrite(workshop, term, (lease) => {
+    const wanted = withResignRequest(lease, to);
+    // An earlier attempt or somebody else has asked already.
+    const asked = resignRequest(lease);
+    return asked && asked.transferTo === to ? undefined : wanted;
+  });
+}
+
+/**
+ * Releases the Lease in the leader's name, like client-go's own release. The leader does not know,
+ * so two processes may lead until it notices.
+ *
+ * @throws LeaseholdError if the write fails, or its result is unknown
+ */
+export function forceResign(
+  workshop: Workshop,
+  term: ShownTerm,
+  to: string | undefined,
+): Promise<Asked> {
+  return rewrite(workshop, term, (lease) =>
+    released(lease, microTime(workshop.clock.wall()), 'forced', to),
+  );
+}
+
+/**
+ * Waits until the term has ended, and then until somebody else leads. Sends a GET every 200 ms.
+ *
+ * @param asked - the Lease after the request
+ * @param timeout - total time: milliseconds
+ * @param settle - how long to wait for the next leader: milliseconds
+ * @throws LeaseholdError if the Lease cannot be read. Temporary errors are thrown only when the time is over
+ */
+export async function awaitResignation(
+  { api, clock }: Workshop,
+  shown: ShownTerm,
+  asked: Lease,
+  times: { timeout: number; settle: number },
+): Promise<Awaited> {
+  const until = clock.now() + times.timeout;
+  let successorUntil: number | undefined;
+  let renewed = false;
+  for (;;) {
+    const read = await api.get(asked.metadata.name);
+    const now = clock.now();
+    if (read.kind === 'done' && isSameTerm(read.body, shown.lease)) {
+      renewed = read.body.spec?.renewTime !== asked.spec?.renewTime;
+    } else if (read.kind === 'done' || isMissing(read)) {
+      const lease = read.kind === 'done' ? read.body : undefined;
+      successorUntil ??= Math.min(until, now + times.settle);
+      const leads = lease !== undefined && !isFree(lease);
+      if (leads || now >= successorUntil) {
+        return { kind: 'resigned', lease: leads ? lease : undefined };
+      }
+    } else if (!isTemporary(read) || now >= until) {
+      throw errorOf(read, `see who leads election ${asked.metadata.name} now`);
+    }
+    if (now >= until) return { kind: 'still-leads', renewed };
+    await pause(clock, Math.min(LOOK_EVERY_MS, Math.max(1, until - now)));
+  }
+}
+
+function rewrite(
+  workshop: Workshop,
+  { lease: shown }: ShownTerm,
+  next: (lease: Lease) => Lease | undefined,
+): Promise<Asked> {
+  const { name } = shown.metadata;
+  return compareAndSwap<Asked>(workshop, name, { lease: shown }, (lease, inDoubt) => {
+    if (!lease || !isSameTerm(lease, shown)) {
+      return { result: { kind: 'over', lease, inDoubt } };
+    }
+    const wanted = next(lease);
+    if (!wanted) return { result: { kind: 'written', lease } };
+    return {
+      write: () => workshop.api.replace(wanted, { fieldManager: ASKER }),
+      done: (answer) => ({ kind: 'written', lease: answer as Lease }),
+    };
+  });
+}
+
+/**
+ * Whether it is the same object, leader and term. `acquireTime` distinguishes terms of a Lease that
+ * was created again.
+ */
+function isSameTerm(lease: Lease, shown: Lease): boolean {
+  return (
+    lease.metadata.uid === shown.metadata.uid &&
+    termOf(lease) === termOf(shown) &&
+    lease.spec?.acquireTime === shown.spec?.acquireTime
+  );
+}

@@ -1,0 +1,212 @@
+import type { Entry } from '../../protocol/entry.ts';
+import { microTime, type Lease } from '../../protocol/lease.ts';
+import { lockDelayOf } from '../../protocol/lock-delay.ts';
+import { parseRecord, type LockRecord, recordIn } from '../../protocol/record.ts';
+import { blanked, heartbeat } from '../../protocol/session-lease.ts';
+import { settle } from '../../protocol/settle.ts';
+import { REVOKER } from '../../kube/lease/lease-api.ts';
+import { writeRecord } from '../../kube/lease/write-record.ts';
+import { compareAndSwap, type Workshop } from '../../kube/lease/compare-and-swap.ts';
+import {
+  isDisowned,
+  isKnownDead,
+  sessionState,
+  type PresentSession,
+} from '../../session/session-state.ts';
+
+export type ListLeases = () => Promise<readonly Lease[]>;
+
+/** A lock that a session holds or waits for. */
+export interface Involvement {
+  readonly record: LockRecord;
+  readonly holds: readonly Entry[];
+  readonly waits: readonly Entry[];
+}
+
+export type Revoked =
+  | { readonly kind: 'revoked'; readonly lease: Lease }
+  | { readonly kind: 'already'; readonly lease: Lease }
+  /** The session was silent and renews again, so nothing was changed. */
+  | { readonly kind: 'revived' }
+  /** The session does not exist any more, so nothing was changed. */
+  | { readonly kind: 'gone' };
+
+/** The Lease has lost its label, so nobody knows whose it is. */
+interface Foreign {
+  readonly kind: 'foreign';
+}
+
+/** What has happened to one lock of a revoked session. */
+export interface SettledLock {
+  readonly lease: Lease;
+  /** Whether the session held the lock. If not, it waited. */
+  readonly held: boolean;
+  /** The new holders. A waiter may have been faster than this call. */
+  readonly holders: readonly Entry[];
+  /** Nobody was left, so the Lease was deleted. */
+  readonly deleted: boolean;
+  /** Why the lock could not be settled. A waiter will do it. */
+  readonly error: unknown;
+}
+
+/** Finds the locks that name the session. Sends one LIST in pages. */
+export async function locksOf(
+  list: ListLeases,
+  session: { name: string; uid: string },
+): Promise<Involvement[]> {
+  const { locks } = await survey(list, undefined);
+  return locks
+    .map((record) => involvement(record, session))
+    .filter(({ holds, waits }) => holds.length + waits.length > 0);
+}
+
+/**
+ * Blanks a session by compare-and-swap, which ends it for good.
+ *
+ * @param session - the session as the user saw it
+ * @param alive - whether the user knew that it lives; if not, a renewal since then prevents the revocation
+ * @throws LeaseholdError if the write fails, or its result is unknown
+ */
+export async function revoke(
+  workshop: Workshop,
+  session: PresentSession,
+  alive: boolean,
+): Promise<Revoked> {
+  const { uid = '' } = session.lease.metadata;
+  const shown = heartbeat(session.lease, uid);
+  const mayRevoke = (lease: Lease): boolean => alive || heartbeat(lease, uid) === shown;
+  const revoked = await revokeIf(workshop, session.lease, mayRevoke);
+  return revoked.kind === 'foreign' ? { kind: 'gone' } : revoked;
+}
+
+/**
+ * Blanks a session that was read, if `mayRevoke` agrees. It is called before each write with the session as it then is.
+ *
+ * @throws LeaseholdError if the write fails, or its result is unknown
+ */
+export function revokeIf(
+  workshop: Workshop,
+  read: Lease,
+  mayRevoke: (lease: Lease) => boolean,
+): Promise<Revoked | Foreign> {
+  const { api, clock } = workshop;
+  const { name, uid = '' } = read.metadata;
+  return compareAndSwap<Revoked | Foreign>(workshop, name, { lease: read }, (lease, inDoubt) => {
+    const state = lease ? sessionState(lease, undefined, uid).state : 'missing';
+    if (!lease || state === 'missing') return { result: { kind: 'gone' } };
+    if (state === 'foreign') return { result: { kind: 'foreign' } };
+    // A blank session stays blank, so it does not matter who wrote that.
+    if (state === 'blank') return { result: { kind: inDoubt ? 'revoked' : 'already', lease } };
+    if (!mayRevoke(lease)) return { result: { kind: 'revived' } };
+    const next = blanked(lease, microTime(clock.wall()));
+    return {
+      write: () => api.replace(next, { fieldManager: REVOKER.repair }),
+      done: (answer) => ({ kind: 'revoked', lease: answer as Lease }),
+    };
+  });
+}
+
+/**
+ * Removes a revoked session from all locks and grants them to the next waiters, by the same settlement as waiters.
+ * Sends one LIST after the session is blank, so that it includes everything that the session has acquired, and one
+ * write for each lock. Holds with a lock-delay are left to waiters.
+ */
+export async function settleLocks(
+  workshop: Workshop,
+  list: ListLeases,
+  session: { name: string; uid: string },
+): Promise<SettledLock[]> {
+  const { locks, isDead } = await survey(list, session);
+  const settled: SettledLock[] = [];
+  for (const record of locks) {
+    const { holds, waits } = involvement(record, session);
+    if (holds.length + waits.length === 0) continue;
+    const { lease } = record;
+    const held = holds.length > 0;
+    try {
+      settled.push({ ...(await settleLock(workshop, record, isDead)), lease, held });
+    } catch (error) {
+      settled.push({ lease, held, holders: record.holders, deleted: false, error });
+    }
+  }
+  return settled;
+}
+
+/** Deletes a blank session, unless it has changed since it was read. */
+export async function bury({ api }: Pick<Workshop, 'api'>, lease: Lease): Promise<boolean> {
+  return (await api.remove(lease)).kind === 'done';
+}
+
+/** @param revoked - counts as dead, even if the list was read before it was blank */
+async function survey(
+  list: ListLeases,
+  revoked: { name: string; uid: string } | undefined,
+): Promise<{ locks: LockRecord[]; isDead: (entry: Entry) => boolean }> {
+  const locks: LockRecord[] = [];
+  const sessions = new Map<string, Lease>();
+  for (const lease of await list()) {
+    const { state } = sessionState(lease, undefined);
+    if (state !== 'foreign') {
+      sessions.set(lease.metadata.name, lease);
+      continue;
+    }
+    const record = recordIn(lease);
+    if (record) locks.push(record);
+  }
+  const isDead = (entry: Entry): boolean => {
+    const lease = sessions.get(entry.session);
+    const state = lease && sessionState(lease, undefined, entry.sessionUid);
+    // The lock-delay is left to the waiters, who measure it.
+    if (lockDelayOf(entry) > 0) return state !== undefined && isDisowned(state, entry.id);
+    if (revoked && isOf(revoked)(entry)) return true;
+    return state !== undefined && isKnownDead(state, entry.id);
+  };
+  return { locks, isDead };
+}
+
+function involvement(record: LockRecord, session: { name: string; uid: string }): Involvement {
+  const isIts = isOf(session);
+  return { record, holds: record.holders.filter(isIts), waits: record.queue.filter(isIts) };
+}
+
+/** Whether an entry belongs to the session. */
+export function isOf({
+  name,
+  uid,
+}: {
+  name: string;
+  uid: string;
+}): (entry: Pick<Entry, 'session' | 'sessionUid'>) => boolean {
+  return ({ session, sessionUid }) => session === name && sessionUid === uid;
+}
+
+type State = Pick<SettledLock, 'holders' | 'deleted' | 'error'>;
+
+/**
+ * Removes dead entries from one lock and grants it to the next waiter. Sends one write if there is anything to
+ * change. If nobody is left, the guard may want two more, as it has to see the empty record before the deletion.
+ *
+ * @throws LeaseholdError if the write fails
+ * @param isDead - called again after a conflict, for all entries in the record
+ * @param fieldManager - the field manager of the write
+ */
+export function settleLock(
+  workshop: Workshop,
+  first: LockRecord,
+  isDead: (entry: Entry) => boolean,
+  fieldManager?: string,
+): Promise<State> {
+  const gone: State = { holders: [], deleted: true, error: undefined };
+  const keptBy = ({ holders }: LockRecord): State => ({ ...gone, holders, deleted: false });
+  return compareAndSwap<State>(workshop, first.lease.metadata.name, first, (lease) => {
+    if (!lease) return { result: gone };
+    const record = parseRecord(lease);
+    const settlement = settle(record, isDead);
+    if (settlement.action === 'none') return { result: keptBy(record) };
+    return {
+      write: async () => (await writeRecord(workshop, record, settlement, fieldManager)).outcome,
+      done: (answer) =>
+        settlement.action === 'delete' ? gone : keptBy(parseRecord(answer as Lease)),
+    };
+  });
+}

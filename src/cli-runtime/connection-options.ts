@@ -1,0 +1,113 @@
+import { Option, type Command } from 'commander';
+import { SUPERVISOR_VARIABLE } from '../client/announcement.ts';
+import type { Purpose } from '../client/connect.ts';
+import type { ClusterChoice, Overrides } from '../kube/cluster.ts';
+import type { LeaseholdEvent } from '../util/events.ts';
+import type { ConnectOptions, Leasehold } from '../index.ts';
+import { withConnectionFlags } from './output/command-line.ts';
+import { say, sayWarning, writeError } from './stderr.ts';
+
+export interface ClusterFlags extends ClusterChoice, Overrides {}
+
+/** Options of every command that uses the library. */
+export interface ConnectionFlags extends ClusterFlags {
+  readonly verbose?: true;
+}
+
+export function addKubeconfigOptions(command: Command): Command {
+  return command
+    .option(
+      '--kubeconfig <file>',
+      "kubeconfig file (default: the Pod's service account, else kubectl's kubeconfig)",
+    )
+    .option('--context <name>', 'context of the kubeconfig (default: its current one)');
+}
+
+/** Those that kubectl has for all of its commands, too. `leasehold --help` tells of the hidden ones. */
+export function addClusterOptions(command: Command): Command {
+  command.option(
+    '-n, --namespace <name>',
+    'namespace of the Lease (default: that of the context or the Pod)',
+  );
+  return addKubeconfigOptions(command)
+    .addOption(new Option('--cluster <name>', 'cluster of the kubeconfig').hideHelp())
+    .addOption(new Option('--user <name>', 'user of the kubeconfig').hideHelp())
+    .addOption(new Option('--as <user>', 'act as this user').hideHelp())
+    .addOption(
+      new Option('--as-group <group>', 'act as a member of this group; may be repeated')
+        .argParser(repeated)
+        .hideHelp(),
+    )
+    .addOption(new Option('--as-uid <uid>', 'act as the user with this UID').hideHelp())
+    .addOption(
+      new Option('--request-timeout <duration>', 'how long a request may take').hideHelp(),
+    );
+}
+
+export function repeated(value: string, before: readonly string[] | undefined): readonly string[] {
+  return [...(before ?? []), value];
+}
+
+export function addConnectionOptions(command: Command): Command {
+  return addClusterOptions(command).option('--verbose', 'log all events to stderr, as JSON lines');
+}
+
+/**
+ * Connects, and prints warnings to stderr. Loads the library only here, which takes time.
+ *
+ * @param how.isSupervised - whether a supervisor may pass its locks on as soon as this process has died. It must not if they
+ * are for a command, which runs on until the watchdog ends it.
+ */
+export async function open(
+  flags: ConnectionFlags,
+  options: ConnectOptions,
+  how: Purpose & { readonly isSupervised?: boolean } = {},
+): Promise<Leasehold> {
+  const [{ connectTo }, { openForCommands }, logging] = await Promise.all([
+    import('../client/connect.ts'),
+    import('./open-cluster.ts'),
+    loggingOf(flags),
+  ]);
+  if (!how.isSupervised) Reflect.deleteProperty(process.env, SUPERVISOR_VARIABLE);
+  return connectTo(() => openForCommands(flags), { ...logging, ...options }, how);
+}
+
+/** Connects to ask lock servers, also from where their Pods cannot be reached. */
+export async function openForServers(flags: ConnectionFlags): Promise<Leasehold> {
+  const { forwardingNetwork } = await import('./port-forwarding.ts');
+  return open(flags, {}, { networkOf: forwardingNetwork });
+}
+
+async function loggingOf(
+  flags: ConnectionFlags,
+): Promise<Pick<ConnectOptions, 'logger' | 'onEvent'>> {
+  if (!flags.verbose) return { onEvent: warnings() };
+  const { pino } = await import('pino');
+  return { logger: pino({ name: 'leasehold', level: 'debug' }, { write: writeError }) };
+}
+
+/** Reports the few events that people should know. An error that repeats is printed once. */
+export function warnings(): (event: LeaseholdEvent) => void {
+  let told = '';
+  const toldOnce = new Set<string>();
+  const sayOnce = (text: string): void => {
+    if (toldOnce.has(text)) return;
+    toldOnce.add(text);
+    say(text);
+  };
+  return (event) => {
+    if (event.type === 'session-warning' || event.type === 'leadership-warning') {
+      const seconds = (event.validForMs / 1_000).toFixed(1);
+      say(`the API server does not answer; ${seconds} s are left to renew`);
+    } else if (event.type === 'api-trouble' && event.error !== told) {
+      told = event.error;
+      say(withConnectionFlags(event.error));
+    } else if (event.type === 'api-warning') {
+      sayWarning(event.warning);
+    } else if (event.type === 'shard-failed') {
+      sayOnce(withConnectionFlags(event.error));
+    } else if (event.type === 'unreadable') {
+      sayOnce(`Lease ${event.lease}: ${event.detail}`);
+    }
+  };
+}

@@ -1,0 +1,102 @@
+import { constants } from 'node:os';
+import type { LeaseholdErrorCode } from '../util/errors.ts';
+import { wrapped } from './output/wrapped.ts';
+
+/**
+ * The exit codes of leasehold, where it does not pass on that of the command. They follow
+ * sysexits.h where possible; 79 is free there.
+ */
+export const EXIT = {
+  /** `leasehold doctor` has found an error. */
+  unhealthy: 1,
+  usage: 64,
+  /** There is no lock, election or session with this name. */
+  noSuchName: 66,
+  unreachable: 69,
+  internal: 70,
+  system: 71,
+  unusable: 73,
+  file: 74,
+  taken: 75,
+  timeout: 76,
+  forbidden: 77,
+  configuration: 78,
+  lost: 79,
+  /** Nothing was changed, as the user did not confirm it. */
+  declined: 80,
+  /** Nothing was changed, as the state was not what the user saw. */
+  unchanged: 81,
+  notExecutable: 126,
+  notFound: 127,
+} as const;
+
+export const EXIT_OF_ERROR: Readonly<Record<LeaseholdErrorCode, number>> = {
+  INVALID_ARGUMENT: EXIT.usage,
+  UNSAFE_CONFIGURATION: EXIT.usage,
+  CONFIGURATION: EXIT.configuration,
+  API_UNREACHABLE: EXIT.unreachable,
+  API_ERROR: EXIT.internal,
+  UNAUTHORIZED: EXIT.forbidden,
+  FORBIDDEN: EXIT.forbidden,
+  NAMESPACE_NOT_FOUND: EXIT.unusable,
+  NAMESPACE_TERMINATING: EXIT.unusable,
+  TIMEOUT: EXIT.timeout,
+  ABORTED: EXIT.internal,
+  REENTRANT: EXIT.internal,
+  DEADLOCK: EXIT.internal,
+  PERMITS_DISAGREE: EXIT.internal,
+  STATE_DISAGREES: EXIT.internal,
+  BROKEN: EXIT.internal,
+  UNKNOWN_OUTCOME: EXIT.internal,
+  LOST: EXIT.lost,
+  EXPIRED: EXIT.lost,
+  CLOSED: EXIT.internal,
+  FOREIGN_LEASE: EXIT.unusable,
+  UNREADABLE_RECORD: EXIT.unusable,
+  SERVER_UNREACHABLE: EXIT.unreachable,
+  SERVER_LIMIT: EXIT.internal,
+};
+
+/** The exit code that a shell reports for a process that a signal has ended. */
+export function exitCodeOfSignal(signal: NodeJS.Signals): number {
+  return 128 + constants.signals[signal];
+}
+
+const COLUMNS = 80;
+const INDENT = 9;
+
+export type Meaning = readonly [code: string, meaning: string];
+
+const COMMON: readonly Meaning[] = [
+  ['64', 'wrong usage'],
+  ['69', 'the API server cannot be reached'],
+  ['70', 'unexpected answer of the API server, or leasehold itself failed'],
+  ['77', 'not permitted, or not authenticated'],
+  ['78', 'the kubeconfig is missing or wrong'],
+];
+
+const OF_COMMANDS_RUN: readonly Meaning[] = [
+  ['73', 'the Lease or the namespace cannot be used: it belongs to another program, or is missing'],
+  ['126', 'the command was found, but cannot be executed'],
+  ['127', 'the command was not found'],
+  ['128+n', 'signal n ended the command, or leasehold while it waited'],
+];
+
+/** The section about exit codes in `--help` of commands that run another command. */
+export function exitCodesHelp(own: readonly Meaning[]): string {
+  return section("the command's own, or", [...COMMON, ...OF_COMMANDS_RUN, ...own]);
+}
+
+export function plainExitCodesHelp(own: readonly Meaning[]): string {
+  return section('0, or', [...COMMON, ...own]);
+}
+
+function section(first: string, meanings: readonly Meaning[]): string {
+  const sorted = meanings.toSorted(([a], [b]) => Number.parseInt(a) - Number.parseInt(b));
+  const lines = sorted.flatMap(([code, meaning]) =>
+    wrapped(meaning, COLUMNS - INDENT).map(
+      (line, index) => (index === 0 ? `  ${code}` : '').padEnd(INDENT) + line,
+    ),
+  );
+  return [`Exit code: ${first}`, ...lines].join('\n');
+}

@@ -1,0 +1,138 @@
+import type { Duplex } from 'node:stream';
+import { pause, type Clock } from '../util/clock.ts';
+import { textOf } from '../util/errors.ts';
+import type { Cluster } from '../kube/cluster.ts';
+import { errorOf } from '../kube/status-error.ts';
+import { parseAddress } from '../lock-server/server/address.ts';
+import type {
+  Channel,
+  ChannelListener,
+  Endpoint,
+  Network,
+} from '../lock-server/server/network.ts';
+import { dial, tlsNetwork } from '../lock-server/server/tls-network.ts';
+import { podOf } from './pod-of.ts';
+
+/** Where Pods can be reached, a connection is there by then. */
+const HEAD_START_MS = 300;
+const PERMISSION = 'apiGroups [""], resources ["pods/portforward"], verbs ["get", "create"]';
+
+/** Connects to the server's port; undefined if the server runs in no Pod. */
+type Forward = (signal: AbortSignal) => Promise<Duplex | undefined>;
+
+/**
+ * Connects to lock servers as applications do, and through the API server where their Pods cannot be reached. Not inside of a
+ * Pod, as people want to know there what applications can reach.
+ */
+export function forwardingNetwork(cluster: Cluster): Network {
+  const direct = tlsNetwork();
+  if (process.env.KUBERNETES_SERVICE_HOST !== undefined) return direct;
+  /** By the key of the server, as it may begin another session. */
+  const pods = new Map<string, string>();
+  /** The first one, as the others differ from it only in the name of the Pod. */
+  let denial: Error | undefined;
+  const forwardTo =
+    ({ address, key, session }: Endpoint): Forward =>
+    async (signal) => {
+      const pod = pods.get(key) ?? (await podOf(cluster, session === undefined ? [] : [session]));
+      if (pod === undefined) return undefined;
+      pods.set(key, pod);
+      const { forwardPort } = await import('../kube/port-forward.ts');
+      const { namespace } = cluster;
+      const port = parseAddress(address)?.port ?? 0;
+      const outcome = await forwardPort(cluster, { namespace, pod, port }, signal);
+      if (outcome.kind === 'done') return outcome.body;
+      const error = errorOf(outcome, `forward port ${String(port)} of Pod ${pod}`, PERMISSION);
+      if (error.code === 'FORBIDDEN') throw (denial ??= error);
+      throw error;
+    };
+  return {
+    dial: (endpoint, listener) =>
+      new EitherWay(endpoint, listener, forwardTo(endpoint), cluster.clock),
+    listen: (accept) => direct.listen(accept),
+  };
+}
+
+/** A connection that is tried directly and, if that fails or takes long, also through the API server. The first one stays. */
+class EitherWay implements Channel {
+  readonly #endpoint: Endpoint;
+  readonly #listener: ChannelListener;
+  readonly #direct: Channel;
+  readonly #directFailed = new AbortController();
+  /** Ends the way through the API server. */
+  readonly #forwarding = new AbortController();
+  /** Why each way has failed. Empty if there is none through the API server. */
+  readonly #troubles: { direct?: string; forwarded?: string } = {};
+  #open: Channel | undefined;
+
+  constructor(endpoint: Endpoint, listener: ChannelListener, forward: Forward, clock: Clock) {
+    this.#endpoint = endpoint;
+    this.#listener = listener;
+    this.#direct = this.#dial('direct');
+    void this.#dialForwarded(forward, clock);
+  }
+
+  get backlog(): number {
+    return this.#open?.backlog ?? 0;
+  }
+
+  write(text: string): void {
+    this.#open?.write(text);
+  }
+
+  pause(): void {
+    this.#open?.pause();
+  }
+
+  resume(): void {
+    this.#open?.resume();
+  }
+
+  end(): void {
+    if (this.#open) this.#open.end();
+    else this.destroy();
+  }
+
+  destroy(): void {
+    this.#direct.destroy();
+    this.#forwarding.abort();
+  }
+
+  async #dialForwarded(forward: Forward, clock: Clock): Promise<void> {
+    const { signal } = this.#forwarding;
+    await pause(clock, HEAD_START_MS, AbortSignal.any([signal, this.#directFailed.signal]));
+    try {
+      const stream = signal.aborted ? undefined : await forward(signal);
+      if (stream) this.#dial('forwarded', stream);
+      else this.#failed('forwarded', '');
+    } catch (error) {
+      this.#failed('forwarded', textOf(error));
+    }
+  }
+
+  #dial(way: 'direct' | 'forwarded', through?: Duplex): Channel {
+    const listener: ChannelListener = {
+      opened: () => {
+        this.#open = channel;
+        if (way === 'direct') this.#forwarding.abort();
+        else this.#direct.destroy();
+        this.#listener.opened?.();
+      },
+      received: (text) => this.#listener.received(text),
+      closed: (why) => {
+        if (this.#open === channel) this.#listener.closed(why);
+        else this.#failed(way, why);
+      },
+    };
+    const channel = dial(this.#endpoint, listener, through);
+    return channel;
+  }
+
+  #failed(way: 'direct' | 'forwarded', why: string): void {
+    this.#troubles[way] = why;
+    if (way === 'direct') this.#directFailed.abort();
+    const { direct, forwarded } = this.#troubles;
+    if (this.#open || direct === undefined || forwarded === undefined) return;
+    this.#listener.closed(forwarded === '' ? direct : forwarded);
+  }
+}

@@ -1,0 +1,25 @@
+import { invalid } from '../util/errors.ts';
+
+/**
+ * Reads the number of a port.
+ *
+ * @param flag - for the message
+ * @throws LeaseholdError `INVALID_ARGUMENT`
+ */
+export function portOf(flag: string, text: string, least: 0 | 1 = 0): number {
+  const port = Number(text);
+  if (text.trim() !== '' && Number.isInteger(port) && port >= least && port < 65_536) return port;
+  throw invalid(`${flag} must be a number from ${String(least)} to 65535, not ${text}`);
+}
+
+/**
+ * The port of the sidecar: that of `--port`, or of `LEASEHOLD_SIDECAR_PORT`, or 7117.
+ *
+ * @throws LeaseholdError `INVALID_ARGUMENT`
+ */
+export function sidecarPort(flag: string | undefined, env: NodeJS.ProcessEnv): number {
+  if (flag !== undefined) return portOf('--port', flag);
+  const text = env.LEASEHOLD_SIDECAR_PORT ?? '';
+  // For a Service named leasehold-sidecar, the kubelet sets this variable to a URL.
+  return text === '' || text.includes('://') ? 7117 : portOf('LEASEHOLD_SIDECAR_PORT', text);
+}

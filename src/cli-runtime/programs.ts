@@ -1,0 +1,15 @@
+import { extname } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+/** Programs that commands start. */
+export const SUPERVISE = locate('../supervisor/supervise.ts', 'supervise.js');
+export const WATCHDOG = locate('../supervisor/watchdog/watchdog.ts', 'watchdog.js');
+
+/** The files of the dashboard's page. Running from the sources uses those of the last build. */
+export const PAGE = locate('../../dist/cli/page', 'page');
+
+/** Resolves a path relative to this module, which is in `src` or bundled into `dist/cli`. */
+function locate(inSources: string, inPackage: string): string {
+  const path = extname(import.meta.url) === '.ts' ? inSources : inPackage;
+  return fileURLToPath(new URL(path, import.meta.url));
+}

@@ -1,0 +1,80 @@
+import { Counter, Gauge, Registry, collectDefaultMetrics } from 'prom-client';
+import type { LeaseholdEvent } from '../../util/events.ts';
+import type { Host, HostFigures } from '../../lock-server/server/partition-host.ts';
+
+/** How often the event loop's delay is measured. */
+const TICK_MS = 250;
+
+const GAUGES: readonly (readonly [name: string, of: keyof HostFigures, help: string])[] = [
+  ['connections', 'connections', 'Connections of applications.'],
+  ['clients', 'clients', 'Processes that the server knows.'],
+  ['partitions', 'partitions', 'Parts of the locks that this server owns, of 16.'],
+  [
+    'recovering',
+    'recovering',
+    'Parts that wait for clients of the last owner, and keep back what those may hold.',
+  ],
+  ['locks', 'locks', 'Locks that somebody holds or waits for.'],
+  ['entries', 'entries', 'Holders and waiters.'],
+];
+
+const COUNTERS: readonly (readonly [name: string, of: keyof HostFigures, help: string])[] = [
+  ['grants', 'granted', 'Locks that were granted.'],
+  ['forgotten_clients', 'forgotten', 'Processes that have said goodbye, or were found dead.'],
+  ['refusals', 'refused', 'Requests and connections that a limit has refused.'],
+  ['lost_locks', 'lost', 'Locks of processes that have said nothing for their ttl.'],
+];
+
+/** The metrics and the readiness of a lock server. `docs/metrics.md` explains each one. */
+export class ServerMetrics {
+  readonly registry = new Registry();
+  /** How many parts it should own; undefined until that is known. */
+  #assigned: number | undefined;
+  host: Host | undefined;
+
+  /** @param busySeconds - for how long this process has computed since it began */
+  constructor(name: string, busySeconds = busyUntilNow) {
+    const registers = [this.registry];
+    this.registry.setDefaultLabels({ server: name });
+    collectDefaultMetrics({ register: this.registry, eventLoopMonitoringPrecision: TICK_MS });
+    const figureOf = (of: keyof HostFigures): number => this.host?.figures[of] ?? 0;
+    for (const [metric, of, help] of GAUGES) {
+      new Gauge({
+        name: `leasehold_server_${metric}`,
+        help,
+        registers,
+        collect() {
+          this.set(figureOf(of));
+        },
+      });
+    }
+    const count = (metric: string, help: string, total: () => number): void => {
+      new Counter({
+        name: `leasehold_server_${metric}_total`,
+        help,
+        registers,
+        collect() {
+          this.reset();
+          this.inc(total());
+        },
+      });
+    };
+    for (const [metric, of, help] of COUNTERS) count(metric, help, () => figureOf(of));
+    count('busy_seconds', 'Time in which the event loop did not wait.', busySeconds);
+  }
+
+  readonly observe = (event: LeaseholdEvent): void => {
+    if (event.type === 'shards-assigned') this.#assigned = event.assigned;
+  };
+
+  /** Whether it owns its share of the locks and grants them: a rolling update goes on only then. */
+  readonly isReady = (): boolean => {
+    if (!this.host || this.#assigned === undefined) return false;
+    const { partitions, recovering } = this.host.figures;
+    return partitions >= this.#assigned && recovering === 0;
+  };
+}
+
+function busyUntilNow(): number {
+  return performance.eventLoopUtilization().active / 1_000;
+}

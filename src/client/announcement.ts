@@ -1,0 +1,215 @@
+import {
+  closeSync,
+  openSync,
+  readlinkSync,
+  rmSync,
+  unlinkSync,
+  writeFileSync,
+  writeSync,
+} from 'node:fs';
+import { join } from 'node:path';
+import type { AnnouncedSession, AnnouncedTerm, Announcer } from '../kube/lease/announcer.ts';
+import { builtins } from '../util/builtins.ts';
+import { unlessThrown } from '../util/errors.ts';
+import type { Lease } from '../protocol/lease.ts';
+import type { Cluster, ClusterChoice, Overrides } from '../kube/cluster.ts';
+import { leasePath, sealed } from './sealed-lease.ts';
+
+/** Names the directory in which a supervisor expects announcements: `<its process id>:<directory>`. */
+export const SUPERVISOR_VARIABLE = 'LEASEHOLD_SUPERVISOR';
+
+/** Size of the header. After it the file has slots, each with one line of JSON at its start. A free slot is empty. */
+export const HEADER_BYTES = 8_192;
+export const SLOT_BYTES = 1_024;
+/** A larger Lease is not stored. The supervisor reads it from the API server. */
+const MOST_LEASE_CHARACTERS = 65_536;
+
+/** The header: the process, and how to reach its API server. */
+export interface AnnouncedProcess extends ClusterChoice, Overrides {
+  readonly pid: number;
+  readonly parent: number;
+  /** A process id is unique only within its namespace. Undefined if the system has no such namespaces. */
+  readonly pidNamespace: string | undefined;
+  readonly server: string;
+  readonly namespace: string;
+}
+
+export type AnnouncedItem =
+  | ({ readonly kind: 'session' } & AnnouncedSession)
+  | {
+      readonly kind: 'attempt';
+      readonly session: string;
+      readonly id: string;
+      readonly lock: string;
+    }
+  | ({ readonly kind: 'term' } & AnnouncedTerm);
+
+/** The announcements for `leasehold run`, if this process runs under it and can write them. */
+export function announcementOf(env: NodeJS.ProcessEnv, cluster: Cluster): Announcement | undefined {
+  const [, directory] = /^\d+:(.+)$/s.exec(env[SUPERVISOR_VARIABLE] ?? '') ?? [];
+  if (directory === undefined || !cluster.choice) return undefined;
+  const header: AnnouncedProcess = {
+    ...cluster.choice,
+    pid: process.pid,
+    parent: process.ppid,
+    pidNamespace: pidNamespace(),
+    server: cluster.access.server,
+    namespace: cluster.namespace,
+  };
+  const text = line(header);
+  if (Buffer.byteLength(text) > HEADER_BYTES) return undefined;
+  const path = join(
+    directory,
+    `${String(process.pid)}-${builtins.crypto.randomBytes(4).toString('hex')}`,
+  );
+  let file: number;
+  try {
+    file = openSync(path, 'wx', 0o600);
+  } catch {
+    // The supervisor is gone or belongs to another user.
+    return undefined;
+  }
+  return new Announcement(path, file, text);
+}
+
+export function pidNamespace(): string | undefined {
+  return unlessThrown(() => readlinkSync('/proc/self/ns/pid'));
+}
+
+/**
+ * A file with everything that a supervisor must release if this process dies. A write to the page
+ * cache takes microseconds, never waits, and survives the process.
+ */
+export class Announcement implements Announcer {
+  readonly #path: string;
+  #file: number | undefined;
+  readonly #sessions = new Map<string, number>();
+  readonly #attempts = new Map<string, number>();
+  readonly #sessionOf = new Map<string, string>();
+  readonly #terms = new Map<string, number>();
+  readonly #acquireTimes = new Map<string, string>();
+  readonly #leases = new Set<number>();
+  readonly #free: number[] = [];
+  #slots = 0;
+
+  constructor(path: string, file: number, header: string) {
+    this.#path = path;
+    this.#file = file;
+    this.#write(header, 0);
+  }
+
+  sessionBegan({ name, uid, ttl }: AnnouncedSession): void {
+    this.#put(this.#sessions, name, { kind: 'session', name, uid, ttl });
+  }
+
+  sessionEnded(session: string): void {
+    this.#clear(this.#sessions, session);
+    for (const [attempt, its] of this.#sessionOf) if (its === session) this.attemptSettled(attempt);
+  }
+
+  attemptBegan(session: string, attempt: string, lock: string): void {
+    this.#sessionOf.set(attempt, session);
+    this.#put(this.#attempts, attempt, { kind: 'attempt', session, id: attempt, lock });
+  }
+
+  attemptSettled(attempt: string): void {
+    this.#sessionOf.delete(attempt);
+    this.#clear(this.#attempts, attempt);
+  }
+
+  termBegan({ election, identity, acquireTime }: AnnouncedTerm): void {
+    this.#acquireTimes.set(election, acquireTime);
+    this.#put(this.#terms, election, { kind: 'term', election, identity, acquireTime });
+  }
+
+  termEnded(election: string, acquireTime: string): void {
+    if (this.#acquireTimes.get(election) !== acquireTime) return;
+    this.#acquireTimes.delete(election);
+    this.#clear(this.#terms, election);
+  }
+
+  seen(key: string, lease: Lease | undefined): void {
+    const slot = this.#attempts.get(key) ?? this.#terms.get(key);
+    if (slot === undefined || this.#file === undefined) return;
+    const text = lease && sealed(lease);
+    if (!text || text.length > MOST_LEASE_CHARACTERS) {
+      this.#forget(slot);
+      return;
+    }
+    try {
+      this.#leases.add(slot);
+      writeFileSync(leasePath(this.#path, slot), text, { mode: 0o600 });
+    } catch {
+      // The disk is full: the supervisor reads the Lease from the API server.
+    }
+  }
+
+  /** Keeps the file for the supervisor if a session or a term could not be ended. */
+  close(): void {
+    this.#end(this.#sessions.size + this.#terms.size === 0);
+  }
+
+  #write(text: string, position: number): void {
+    if (this.#file === undefined) return;
+    try {
+      writeSync(this.#file, text, position);
+    } catch {
+      // The disk is full or the supervisor is gone. Incomplete announcements are useless, so locks
+      // are left to the TTL.
+      this.#end(true);
+    }
+  }
+
+  /** An item that is longer than a slot is left to the TTL. */
+  #put(slots: Map<string, number>, key: string, item: AnnouncedItem): void {
+    const text = line(item);
+    if (Buffer.byteLength(text) > SLOT_BYTES) {
+      this.#clear(slots, key);
+      return;
+    }
+    const slot = slots.get(key) ?? this.#free.pop() ?? this.#slots++;
+    slots.set(key, slot);
+    this.#write(text, positionOf(slot));
+  }
+
+  #clear(slots: Map<string, number>, key: string): void {
+    const slot = slots.get(key);
+    if (slot === undefined) return;
+    slots.delete(key);
+    this.#free.push(slot);
+    this.#write('\n', positionOf(slot));
+    this.#forget(slot);
+  }
+
+  #forget(slot: number): void {
+    if (!this.#leases.delete(slot)) return;
+    try {
+      rmSync(leasePath(this.#path, slot), { force: true });
+    } catch {
+      // The old content stays. It may be outdated.
+    }
+  }
+
+  #end(removes: boolean): void {
+    const file = this.#file;
+    if (file === undefined) return;
+    this.#file = undefined;
+    try {
+      if (!removes) return;
+      for (const slot of this.#leases) this.#forget(slot);
+      unlinkSync(this.#path);
+    } catch {
+      // The file is gone already.
+    } finally {
+      closeSync(file);
+    }
+  }
+}
+
+function positionOf(slot: number): number {
+  return HEADER_BYTES + slot * SLOT_BYTES;
+}
+
+function line(value: unknown): string {
+  return `${JSON.stringify(value)}\n`;
+}

@@ -1,0 +1,80 @@
+import { LeaseholdError } from '../util/errors.ts';
+import { leases, reviewAccess, ruleText } from '../kube/access-review.ts';
+import type { Outcome } from '../kube/outcome.ts';
+import type { Transport } from '../kube/transport/transport.ts';
+import { notReached, type TryAgain } from './first-answer.ts';
+
+const API_VERSION = 'authorization.k8s.io/v1';
+const NEEDED = leases('get', 'watch', 'create', 'update', 'patch', 'delete');
+
+interface Rule {
+  readonly verbs?: unknown;
+  readonly apiGroups?: unknown;
+  readonly resources?: unknown;
+  readonly resourceNames?: unknown;
+}
+
+interface RulesReview {
+  readonly status?: { readonly resourceRules?: unknown } | null;
+}
+
+/**
+ * Checks whether all permissions for locks exist, before the first lock. Sends one SelfSubjectRulesReview, and one
+ * SelfSubjectAccessReview for each verb that it does not list, as some authorizers cannot list rules.
+ *
+ * @param mayTryAgain - called after a failure; resolves with `true` when it is time to retry
+ * @returns whether the permissions surely exist
+ * @throws LeaseholdError `FORBIDDEN` with the rule to add; `API_UNREACHABLE`, `UNAUTHORIZED`
+ */
+export async function checkPermissions(
+  transport: Transport,
+  namespace: string,
+  mayTryAgain: TryAgain,
+): Promise<boolean> {
+  let review: Outcome<RulesReview>;
+  do {
+    review = await transport.request<RulesReview>({
+      method: 'POST',
+      path: `/apis/${API_VERSION}/selfsubjectrulesreviews`,
+      body: { apiVersion: API_VERSION, kind: 'SelfSubjectRulesReview', spec: { namespace } },
+      lane: 'heartbeats',
+    });
+  } while (review.kind !== 'done' && (await mayTryAgain(review)));
+  if (review.kind !== 'done') {
+    if (review.kind === 'refused' && review.status === 403) return false;
+    throw notReached(review);
+  }
+  // A malformed list counts as empty.
+  const rules = listOf(review.body.status?.resourceRules);
+  const listed = (verb: string): boolean => rules.some((rule) => allows(rule as Rule | null, verb));
+  const unlisted = NEEDED.verbs.filter((verb) => !listed(verb));
+  const allowed = await Promise.all(
+    unlisted.map(async (verb) => {
+      const { group, resource } = NEEDED;
+      const review = await reviewAccess(transport, { namespace, verb, group, resource });
+      // If reviews are forbidden, a missing permission shows up on first use.
+      return review.kind !== 'done' || review.body !== false;
+    }),
+  );
+  const missing = unlisted.filter((_, index) => !allowed[index]);
+  if (missing.length === 0) return unlisted.length === 0;
+  throw new LeaseholdError(
+    'FORBIDDEN',
+    `not permitted to ${missing.join(', ')} Leases in namespace ${namespace}; bind a Role there to it, with the rule ${ruleText(NEEDED)}`,
+  );
+}
+
+function allows(rule: Rule | null, verb: string): boolean {
+  const has = (list: unknown, value: string): boolean =>
+    listOf(list).some((item) => item === '*' || item === value);
+  return (
+    has(rule?.verbs, verb) &&
+    has(rule?.apiGroups, NEEDED.group) &&
+    has(rule?.resources, NEEDED.resource) &&
+    listOf(rule?.resourceNames).length === 0
+  );
+}
+
+function listOf(value: unknown): readonly unknown[] {
+  return Array.isArray(value) ? value : [];
+}

@@ -1,0 +1,152 @@
+import { setImmediate } from 'node:timers/promises';
+import { limitOf, restOf, ttlSeconds, type Duration } from '../util/duration.ts';
+import { invalid, textOf } from '../util/errors.ts';
+import type { Observer } from '../util/events.ts';
+import { onceEach } from '../util/once-each.ts';
+import { sharedByCopies } from '../util/shared.ts';
+import { Principal } from '../kube/principal.ts';
+import { rehearse } from '../primitives/election/rehearsal.ts';
+import { ANY_CONTAINER } from '../protocol/lease.ts';
+import { logTo, warnOfSurprise } from './log.ts';
+import { fanOut } from './observers.ts';
+import { openTelemetry } from './open-telemetry.ts';
+import type { Network } from '../lock-server/server/network.ts';
+import { announcementOf } from './announcement.ts';
+import { openCluster, type Cluster } from '../kube/cluster.ts';
+import { untilReached } from './first-answer.ts';
+import { containerOf, identityOf, podClaims, readMounts, type Identity } from './identity.ts';
+import { checkOptions } from './known-options.ts';
+import { Leasehold } from './leasehold.ts';
+import type { ConnectOptions } from './options.ts';
+import { checkPermissions } from './check-permissions.ts';
+import { ENDING_SIGNALS, releaseOnSignals } from './release-on-signals.ts';
+import { VERSION, checkRuntime } from './version.ts';
+
+/** By then a candidate without rivals leads, and one that waits for a leader has time for it. */
+const REHEARSE_AFTER_MS = 250;
+
+/**
+ * Connects to the API server of this Pod, or of a kubeconfig.
+ *
+ * Sends one SelfSubjectRulesReview to check the permissions. The first lock creates the session Lease.
+ *
+ * @example
+ * ```ts
+ * import { connect } from 'leasehold';
+ *
+ * const leasehold = await connect();
+ * await leasehold.lock('invoices').run(async () => {
+ *   // nobody else in the namespace is in here
+ * });
+ * await leasehold.close();
+ * ```
+ * @throws LeaseholdError `CONFIGURATION`, `INVALID_ARGUMENT`, `API_UNREACHABLE`, `UNAUTHORIZED`, `FORBIDDEN`
+ */
+export async function connect(options: ConnectOptions = {}): Promise<Leasehold> {
+  return connectTo(() => openCluster(options), options);
+}
+
+/** What only commands of leasehold say about their client. */
+export interface Purpose {
+  /** How to connect to lock servers; by TLS if undefined. */
+  readonly networkOf?: (cluster: Cluster) => Network;
+  /** Whether it holds and leads for other programs, which rely on its answers also after its death. */
+  readonly isForOthers?: boolean;
+}
+
+/** Like {@link connect}, but for a given cluster. Checks the options before it opens the cluster. */
+export async function connectTo(
+  open: () => Promise<Cluster>,
+  options: Omit<ConnectOptions, 'kubeconfig' | 'context' | 'namespace'>,
+  { networkOf, isForOthers = false }: Purpose = {},
+): Promise<Leasehold> {
+  checkRuntime();
+  checkOptions('connect', options);
+  const ttl = ttlSeconds(options.ttl ?? '15s', 'ttl');
+  const restAfter = restOf(options.restAfter);
+  const limit = limitOf(options.connectTimeout ?? defaultConnectTimeout(), 'connectTimeout');
+  if (options.identity === '') {
+    throw invalid('identity is empty: give a name, or leave it out');
+  }
+  const cluster = await open();
+  const { access, transport, namespace, clock } = cluster;
+  try {
+    const observe = await observerOf(options);
+    transport.onWarning = onceEach((warning) => observe({ type: 'api-warning', warning }));
+    const isPermitted =
+      (options.checkPermissions ?? true) &&
+      (await checkPermissions(transport, namespace, untilReached({ clock, observe }, limit)));
+    const claims = podClaims(await access.authorization(false));
+    const own = identityOf(process.env, claims, cluster, options.identity);
+    const identity = { ...own, container: isForOthers ? ANY_CONTAINER : ownContainer(own) };
+    const announcement = announcementOf(process.env, cluster);
+    let stopListening = (): void => undefined;
+    let cancelRehearsal = (): void => undefined;
+    const onElection = (): void => {
+      // Only for speed, so errors do not matter.
+      const task = (): void => void rehearse(clock).catch(() => undefined);
+      cancelRehearsal = clock.schedule(REHEARSE_AFTER_MS, task);
+    };
+    const leasehold = new Leasehold(
+      transport,
+      { clock, random: Math.random, observe },
+      {
+        ...{ namespace, identity, ttl, restAfter, isPermitted, onElection, untilAllClosed },
+        ...{ principal: new Principal(claims?.uid), announcer: announcement },
+        ...(networkOf ? { network: networkOf(cluster) } : {}),
+      },
+      () => {
+        stopListening();
+        cancelRehearsal();
+        announcement?.close();
+      },
+    );
+    const { releaseOnSignals: onAll = false, releaseOnSigterm = false } = options;
+    if (onAll) {
+      stopListening = releaseOnSignals(leasehold, ENDING_SIGNALS, onAll === 'unless-handled');
+    } else if (releaseOnSigterm) stopListening = releaseOnSignals(leasehold, ['SIGTERM']);
+    return leasehold;
+  } catch (error) {
+    transport.close();
+    throw error;
+  }
+}
+
+/**
+ * Resolves when this client is closed, and all others that are closing at that time. The caller may
+ * end the process, which would interrupt them.
+ */
+async function untilAllClosed(closing: Promise<void>): Promise<void> {
+  const closings = sharedByCopies('closings', () => new Set<Promise<void>>());
+  closings.add(closing);
+  await closing;
+  closings.delete(closing);
+  await Promise.all(closings);
+  // Give the signal handler that closes them the first chance to end the process, with the right status.
+  await setImmediate();
+}
+
+/** In a Pod, the network may start later than the application. A developer wants to see errors at once. */
+function defaultConnectTimeout(): Duration {
+  return process.env.KUBERNETES_SERVICE_HOST === undefined ? 0 : '30s';
+}
+
+/** The end of this container proves the end of this process. */
+function ownContainer({ owner }: Identity): string | undefined {
+  return owner && containerOf(process.env, readMounts(), owner.uid);
+}
+
+async function observerOf(options: Pick<ConnectOptions, 'logger' | 'onEvent'>): Promise<Observer> {
+  const { logger, onEvent } = options;
+  const observers: Observer[] = [];
+  if (onEvent) observers.push(onEvent);
+  if (logger) observers.push(logTo(logger));
+  if (!logger && !onEvent) observers.push(warnOfSurprise);
+  const telemetry = await openTelemetry(VERSION);
+  if (telemetry) observers.push(telemetry);
+  return fanOut(observers, (error, event) => {
+    const message = `an observer of leasehold failed on event ${event.type}; it is told of further events, its further failures are not`;
+    if (logger) logger.error({ err: error }, message);
+    else process.emitWarning(message, { detail: textOf(error) });
+  });
+}

@@ -1,0 +1,129 @@
+import { firstAbort, isAborted } from '../util/abort.ts';
+import { pause } from '../util/clock.ts';
+import { SILENT, type Announcer } from '../kube/lease/announcer.ts';
+import { invalid, isLeaseholdError, textOf, type LeaseholdError } from '../util/errors.ts';
+import { candidateFields, candidatesOf } from '../protocol/candidates.ts';
+import { leaseName, type LeaseName } from '../protocol/lease-name.ts';
+import type { Parts } from '../util/parts.ts';
+import type { Principal } from '../kube/principal.ts';
+import type { StatusReader } from '../protocol/status.ts';
+import type { Works } from '../util/works.ts';
+import { Election } from '../primitives/election/election.ts';
+import {
+  electionSettings,
+  type ElectionOptions,
+  type ElectionSettings,
+} from '../primitives/election/options.ts';
+import type { KeepListed } from '../primitives/election/own-candidate.ts';
+import type { LeaseApi } from '../kube/lease/lease-api.ts';
+import type { Locks } from '../primitives/lock/locks.ts';
+import { candidateIdentity } from './identity.ts';
+
+interface ElectionsContext {
+  readonly api: LeaseApi;
+  readonly parts: Parts;
+  readonly works: Works;
+  readonly status: StatusReader;
+  readonly principal: Principal;
+  readonly announcer: Announcer | undefined;
+  readonly locks: Locks;
+  readonly identity: string;
+  readonly container: string | undefined;
+  readonly onElection: (() => void) | undefined;
+}
+
+interface Known {
+  readonly election: Election;
+  settings: ElectionSettings;
+  hasOptions: boolean;
+}
+
+/** All elections of one process in one namespace. */
+export class Elections {
+  readonly #context: ElectionsContext;
+  readonly #elections = new Map<string, Known>();
+  #closed = false;
+
+  constructor(context: ElectionsContext) {
+    this.#context = context;
+  }
+
+  /** The election of this name; the same object for the same name. */
+  election(name: string, options: ElectionOptions): Election {
+    const leased = leaseName(name);
+    let known = this.#elections.get(leased.lease);
+    const identity = known?.election.identity ?? candidateIdentity(this.#context.identity);
+    const settings = electionSettings(options, identity);
+    if (!known) {
+      known = { election: this.#create(leased, settings), settings, hasOptions: false };
+      this.#elections.set(leased.lease, known);
+    }
+    const given = namesOf(options);
+    const [asked, inForce] = [comparable(settings), comparable(known.settings)];
+    const others = given.filter((option) => asked[option] !== inForce[option]);
+    if (others.length > 0) {
+      if (known.hasOptions || !known.election.configure(settings)) throw differs(name, others);
+      known.settings = settings;
+    }
+    known.hasOptions ||= given.length > 0;
+    return known.election;
+  }
+
+  async close(): Promise<void> {
+    this.#closed = true;
+    await Promise.all([...this.#elections.values()].map(({ election }) => election.close()));
+  }
+
+  #create(name: LeaseName, settings: ElectionSettings): Election {
+    const { api, parts, works, status, principal, container } = this.#context;
+    const { announcer = SILENT, locks, onElection } = this.#context;
+    if (this.#elections.size === 0 && !this.#closed) onElection?.();
+    const keepListed = candidateList({ parts, locks });
+    const context = { api, parts, name, status, principal, announcer, keepListed, container };
+    const election = new Election(context, works, settings);
+    // It then refuses all calls.
+    if (this.#closed) void election.close();
+    return election;
+  }
+}
+
+function namesOf(options: ElectionOptions): (keyof ElectionOptions)[] {
+  const names = Object.keys(options) as (keyof ElectionOptions)[];
+  return names.filter((name) => options[name] !== undefined);
+}
+
+/** Settings that can be compared. Functions cannot: each call may make its own. */
+function comparable(settings: ElectionSettings) {
+  return { ...settings, health: settings.health !== undefined };
+}
+
+function differs(name: string, options: readonly string[]): LeaseholdError {
+  return invalid(
+    `this client has election ${name} already, with another ${options.join(', ')}: give its options in one place, before it stands, and none elsewhere`,
+  );
+}
+
+/** After a refusal, which is mostly for good. */
+const RETRY_MS = 60_000;
+
+/** The list of candidates is a lock that they all share: each has an entry in it, which ends with its process. */
+export function candidateList({ parts, locks }: { parts: Parts; locks: Locks }): KeepListed {
+  return async (election, candidate, signal) => {
+    const more = candidateFields(candidate);
+    const name = candidatesOf(election);
+    const list = locks.lock(name, { mode: 'shared', more });
+    while (!signal.aborted) {
+      try {
+        const held = await list.acquire({ signal });
+        // Nobody waits for this lock, so that nobody else looks for entries of dead processes.
+        const cleaned = locks.removeDead(name, signal).catch(() => undefined);
+        await firstAbort(held.signal, signal);
+        await Promise.all([held.release(), cleaned]);
+      } catch (error) {
+        if (isAborted(signal) || isLeaseholdError(error, 'CLOSED')) return;
+        parts.observe({ type: 'api-trouble', lease: election, error: textOf(error) });
+        await pause(parts.clock, RETRY_MS, signal);
+      }
+    }
+  };
+}

@@ -1,0 +1,55 @@
+import { pause, type Clock } from '../util/clock.ts';
+import type { LeaseholdError } from '../util/errors.ts';
+import type { Observer } from '../util/events.ts';
+import type { Failure } from '../kube/outcome.ts';
+import { errorOf, isTemporary, retryAfterOf } from '../kube/status-error.ts';
+
+/** Resolves with `true` when it is time to retry, and with `false` if a retry is useless. */
+export type TryAgain = (outcome: Failure) => Promise<boolean>;
+
+/** The API server may learn of a new token a little later. A token that is refused for longer is wrong. */
+const REFUSED_MS = 5_000;
+const FIRST_RETRY_MS = 100;
+const MOST_RETRY_MS = 2_000;
+/**
+ * Errors of Node that a retry cannot solve: a wrong address, or a wrong certificate. A certificate
+ * that is not valid yet may be fine, as the clock of a new machine may be wrong.
+ */
+const LASTING =
+  /^(ENOTFOUND|EPROTO|HPE_|ERR_TLS_|ERR_SSL_|UNABLE_TO_|(?!CERT_NOT_YET_VALID).*CERT)/;
+
+/** Decides about retries of a client's first request: in a new Pod, the network may start after the application. */
+export function untilReached(
+  { clock, observe }: { readonly clock: Clock; readonly observe: Observer },
+  limit = Infinity,
+): TryAgain {
+  const until = clock.now() + limit;
+  let refusedUntil: number | undefined;
+  let retry = FIRST_RETRY_MS;
+  return async (outcome) => {
+    if (!isTemporary(outcome) || isLasting(outcome)) return false;
+    const isRefused = outcome.kind === 'refused' && outcome.status === 401;
+    if (isRefused) refusedUntil ??= clock.now() + REFUSED_MS;
+    const left = Math.min(until, (isRefused && refusedUntil) || until) - clock.now();
+    if (left <= 0) return false;
+    if (retry === FIRST_RETRY_MS) {
+      const error = `${notReached(outcome).message}; trying again`;
+      observe({ type: 'api-trouble', lease: '', error });
+    }
+    await pause(clock, Math.min(left, Math.max(retry, retryAfterOf(outcome))));
+    retry = Math.min(MOST_RETRY_MS, retry * 2);
+    return true;
+  };
+}
+
+export function notReached(outcome: Failure): LeaseholdError {
+  return errorOf(outcome, 'reach the API server to review permissions');
+}
+
+function isLasting(outcome: Failure): boolean {
+  if (outcome.kind === 'refused') return false;
+  // Another program may answer at this address. But an error of a server or proxy may pass soon.
+  if (outcome.status !== undefined) return outcome.status < 500;
+  const { code } = (outcome.error ?? {}) as { code?: unknown };
+  return typeof code === 'string' && LASTING.test(code);
+}

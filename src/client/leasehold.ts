@@ -1,0 +1,354 @@
+import type { Barrier, BarrierOptions } from '../primitives/state/barrier.ts';
+import { linked } from '../util/abort.ts';
+import type { Announcer } from '../kube/lease/announcer.ts';
+import type { Clock } from '../util/clock.ts';
+import { invalid } from '../util/errors.ts';
+import { leaseName } from '../protocol/lease-name.ts';
+import { lockDelaySeconds } from '../protocol/lock-delay.ts';
+import type { Parts } from '../util/parts.ts';
+import { isPermits } from '../protocol/permits.ts';
+import { Principal } from '../kube/principal.ts';
+import { Works } from '../util/works.ts';
+import type { Counter } from '../primitives/state/counter.ts';
+import type { Election } from '../primitives/election/election.ts';
+import type { ElectionOptions } from '../primitives/election/options.ts';
+import { type Group, Groups } from '../primitives/group/group.ts';
+import { statusReader } from '../inspect/status-reader.ts';
+import { leaseApi } from '../kube/lease/lease-api.ts';
+import type { Requests } from '../kube/transport/transport.ts';
+import type { Latch, LatchOptions } from '../primitives/state/latch.ts';
+import { MOST_HOLD_WATCHES, type LockContext } from '../primitives/lock/context.ts';
+import type { LockAll } from '../primitives/lock/lock-all.ts';
+import type { Lock, LockOptions } from '../primitives/lock/lock.ts';
+import { Locks } from '../primitives/lock/locks.ts';
+import { ReadWriteLock } from '../primitives/lock/read-write-lock.ts';
+import type { Semaphore, SemaphoreOptions } from '../primitives/lock/semaphore.ts';
+import { LockServer } from '../lock-server/client/lock-server.ts';
+import { seldomRenewed, Service } from '../lock-server/client/service.ts';
+import type { Host } from '../lock-server/server/partition-host.ts';
+import type { MemoryBudget } from '../lock-server/server/memory-budget.ts';
+import { PARTITIONS } from '../lock-server/server/messages.ts';
+import { serviceNames } from '../lock-server/server/service-names.ts';
+import type { Endpoint, Network } from '../lock-server/server/network.ts';
+import { serve } from '../lock-server/server/serve.ts';
+import { tlsNetwork } from '../lock-server/server/tls-network.ts';
+import { type ScheduledJob, Schedules } from '../primitives/schedule/job.ts';
+import type { OnceOptions } from '../primitives/schedule/options.ts';
+import { Deaths } from '../session/deaths.ts';
+import { Sessions } from '../session/sessions.ts';
+import { AllShards, type Shards, type ShardsOptions } from '../primitives/shards/shards.ts';
+import { Answers } from './answers.ts';
+import { Elections } from './elections.ts';
+import type { Identity } from './identity.ts';
+import { checkOptions } from './known-options.ts';
+import { SharedState } from './shared-state.ts';
+
+/** With a shorter deadline, a slow API server would leave too many results unknown. */
+const SHORTEST_DEADLINE_MS = 2_000;
+/** Work that is told to stop seldom takes longer. */
+const CLOSE_PATIENCE_MS = 5_000;
+
+/** How many clients there were, which tells their locks from each other. */
+let clients = 0;
+
+/**
+ * Locks and elections of one process in one namespace. Create it with `connect`. The methods that take a name send
+ * nothing, and fail with `INVALID_ARGUMENT` if the name or an option is invalid.
+ */
+export class Leasehold implements AsyncDisposable {
+  /** The namespace of the Leases. */
+  readonly namespace: string;
+  /** The name under which this process appears in Leases. */
+  readonly identity: string;
+  /** @internal */
+  readonly clock: Clock;
+  readonly #requests: Requests;
+  /** For lock servers. */
+  readonly #clientSessions: Sessions;
+  readonly #locks: Locks;
+  /** @internal The TTL of its sessions, in milliseconds. */
+  readonly ttlMs: number;
+  readonly #network: Network;
+  readonly #services = new Map<string, LockServer>();
+  readonly #closings: (() => Promise<void>)[] = [];
+  readonly #groups: Groups;
+  readonly #shards: AllShards;
+  readonly #shared: SharedState;
+  readonly #elections: Elections;
+  readonly #schedules: Schedules;
+  readonly #onClosed: () => void;
+  readonly #answers: Answers;
+  readonly #context: LockContext;
+  readonly #untilAllClosed: (closing: Promise<void>) => Promise<unknown>;
+  #closing: Promise<void> | undefined;
+  readonly #ending = new AbortController();
+
+  /** @internal */
+  constructor(
+    requests: Requests,
+    parts: Parts,
+    settings: {
+      namespace: string;
+      identity: Identity;
+      ttl: number;
+      /** Milliseconds. */
+      restAfter?: number | undefined;
+      /** Whether the permissions for Leases are known to exist. */
+      isPermitted?: boolean;
+      principal?: Principal;
+      announcer?: Announcer | undefined;
+      onElection?: () => void;
+      /** Connects it to lock servers; by TLS if undefined. */
+      network?: Network;
+      /** Resolves when this client is closed, and others that would be interrupted by the end of the process. */
+      untilAllClosed?: (closing: Promise<void>) => Promise<unknown>;
+    },
+    onClosed: () => void,
+  ) {
+    const { namespace, identity, ttl, restAfter, isPermitted, announcer, onElection } = settings;
+    const { principal = new Principal(), untilAllClosed = (closing: Promise<void>) => closing } =
+      settings;
+    this.namespace = namespace;
+    this.identity = identity.name;
+    this.clock = parts.clock;
+    this.#requests = requests;
+    this.ttlMs = ttl * 1_000;
+    this.#network = settings.network ?? tlsNetwork();
+    this.#onClosed = onClosed;
+    this.#answers = new Answers(parts.clock);
+    this.#untilAllClosed = untilAllClosed;
+    // If a connection is dead, a request must fail early enough to try another one within the TTL.
+    const deadline = Math.max(SHORTEST_DEADLINE_MS, (ttl * 1_000) / 3);
+    const api = leaseApi(requests, namespace, deadline, isPermitted);
+    const ofSessions = {
+      ...identity,
+      identity: identity.name,
+      ttl,
+      restAfter,
+      principal,
+      announcer,
+    };
+    this.#clientSessions = new Sessions(api, parts, seldomRenewed(ofSessions));
+    const context = {
+      api,
+      parts,
+      sessions: new Sessions(api, parts, ofSessions),
+      deaths: new Deaths(api, parts),
+      holdWatches: { left: MOST_HOLD_WATCHES },
+      toldDeadlocks: new Set<string>(),
+      works: new Works(),
+      status: statusReader({ api, clock: parts.clock }, this.#ending.signal),
+      identity: identity.name,
+    };
+    this.#context = context;
+    this.#locks = new Locks(context);
+    const forElections = { principal, announcer, locks: this.#locks, onElection };
+    this.#elections = new Elections({ ...context, ...forElections, container: identity.container });
+    this.#groups = new Groups(context);
+    this.#shards = new AllShards(context);
+    this.#schedules = new Schedules(context);
+    this.#shared = new SharedState(context);
+  }
+
+  /** Returns the lock with this name: any string of 1 to 1,024 characters. See `docs/locks.md`. */
+  lock(name: string, options: LockOptions = {}): Lock {
+    checkOptions('lock', options);
+    return this.#lock(name, 'exclusive', options);
+  }
+
+  /** Returns the read-write lock with this name. See `docs/read-write-lock.md`. */
+  readWriteLock(name: string, options: LockOptions = {}): ReadWriteLock {
+    checkOptions('readWriteLock', options);
+    const read = this.#lock(name, 'shared', options);
+    return this.#answers.of(new ReadWriteLock(name, read, this.#lock(name, 'exclusive', options)));
+  }
+
+  /** Returns several locks of `lock(name)`, at least one, to hold all of them or none. See `docs/lock-all.md`. */
+  lockAll<const N extends string>(names: readonly N[], options: LockOptions = {}): LockAll<N> {
+    checkOptions('lockAll', options);
+    return this.#answers.of(this.#locks.lockAll(names, lockDelaySeconds(options.lockDelay)));
+  }
+
+  /**
+   * Returns the semaphore with this name. All programs have to state the same number of permits; `docs/semaphore.md`
+   * shows how to change it.
+   */
+  semaphore(name: string, options: SemaphoreOptions): Semaphore {
+    checkOptions('semaphore', options);
+    const { permits } = options;
+    const delay = lockDelaySeconds(options.lockDelay);
+    if (isPermits(permits)) return this.#answers.of(this.#locks.semaphore(name, permits, delay));
+    throw invalid(`a semaphore has from 1 to 1,000,000 permits: it is ${String(permits)}`);
+  }
+
+  /**
+   * Returns the locks of the servers with this name, which are other locks than those of `lock(name)`. See
+   * `docs/lock-server.md`.
+   *
+   * @example
+   * ```ts
+   * await leasehold.server('orders').lock('order-17').run(async ({ fence }) => {
+   *   await ship({ order: 17, fence });
+   * });
+   * ```
+   */
+  server(name: string): LockServer {
+    // Two names may stand for the same servers, to which this process is one client.
+    const { lease } = leaseName(name);
+    const known = this.#services.get(lease);
+    if (known) return known;
+    // Checks the name, too.
+    serviceNames(name);
+    const { parts, works, status } = this.#context;
+    const group = (members: string): Group => this.#groups.group(members);
+    const service = new Service(name, {
+      ...{ sessions: this.#clientSessions, parts, works, status, group },
+      network: this.#network,
+    });
+    clients += 1;
+    const server = new LockServer(service, `${String(clients)} ${name}`, (lock) =>
+      this.#answers.ofNew(lock),
+    );
+    this.#services.set(lease, server);
+    this.#closings.push(() => service.close());
+    // It then refuses all calls.
+    if (this.#closing) void service.close();
+    return server;
+  }
+
+  /**
+   * @internal Runs a lock server until `signal` aborts or the client is closed; see {@link serve}.
+   */
+  async serve(
+    name: string,
+    {
+      signal,
+      memory,
+      onReady = () => undefined,
+    }: {
+      readonly signal: AbortSignal;
+      readonly memory?: MemoryBudget;
+      readonly onReady?: (host: Host, endpoint: Endpoint) => void;
+    },
+    network = this.#network,
+  ): Promise<void> {
+    const { api, parts, sessions, deaths } = this.#context;
+    const shards = this.#shards.shards(serviceNames(name).shards, { count: PARTITIONS });
+    const { signal: end, unlink } = linked([signal, this.#ending.signal]);
+    const context = { api, parts, sessions, deaths, shards, network, memory, ttl: this.ttlMs };
+    try {
+      await serve(context, name, end, onReady);
+    } finally {
+      unlink();
+    }
+  }
+
+  /** Returns the group with this name, which must not be that of a lock. See `docs/group.md`. */
+  group(name: string): Group {
+    return this.#answers.of(this.#groups.group(name));
+  }
+
+  /**
+   * Returns the shards with this name, and the same object for the same name. All programs have to state the same
+   * `count`; see `docs/shards.md`.
+   */
+  shards(name: string, options: ShardsOptions): Shards {
+    checkOptions('shards', options);
+    return this.#answers.of(this.#shards.shards(name, options), { endsWithClient: true });
+  }
+
+  /** Returns the counter with this name. See `docs/counter.md`. */
+  counter(name: string): Counter {
+    return this.#answers.of(this.#shared.counter(name));
+  }
+
+  /** Returns the count-down latch with this name. All programs have to state the same count; see `docs/latch.md`. */
+  latch(name: string, options: LatchOptions): Latch {
+    checkOptions('latch', options);
+    return this.#answers.of(this.#shared.latch(name, options));
+  }
+
+  /**
+   * Returns the cyclic barrier with this name. All programs have to state the same number of parties; see
+   * `docs/barrier.md`.
+   */
+  barrier(name: string, options: BarrierOptions): Barrier {
+    checkOptions('barrier', options);
+    return this.#answers.of(this.#shared.barrier(name, options));
+  }
+
+  /**
+   * Returns the election with this name, and the same object for the same name. Give the options before this client is
+   * a candidate. Further calls give the same or none. See `docs/election.md`.
+   *
+   * @throws LeaseholdError `INVALID_ARGUMENT`; `UNSAFE_CONFIGURATION` with the condition that the durations violate
+   */
+  election(name: string, options: ElectionOptions = {}): Election {
+    checkOptions('election', options);
+    return this.#answers.of(this.#elections.election(name, options), { endsWithClient: true });
+  }
+
+  /** Returns the scheduled job with this name. See `docs/scheduled-work.md`. */
+  job(name: string, options: OnceOptions): ScheduledJob {
+    checkOptions('job', options);
+    return this.#answers.of(this.#schedules.job(name, options), { endsWithClient: true });
+  }
+
+  /** Another name of {@link Leasehold.job}. */
+  once(name: string, options: OnceOptions): ScheduledJob {
+    return this.job(name, options);
+  }
+
+  /**
+   * Releases everything and closes all connections. Waiting calls fail with `CLOSED`. Work inside `run` is told to stop
+   * by its signal, and keeps its lock until it has ended. Resolves when everything is done, and never rejects. See
+   * `docs/api.md`.
+   *
+   * Inside `run`, it does not wait for the work that has called it, nor for other work that waits for a `close`. So end
+   * the process after `run`.
+   */
+  close(): Promise<void> {
+    if (!this.#closing) {
+      const over: PromiseWithResolvers<void> = Promise.withResolvers();
+      // Set this before anybody is notified, as they may call `close()`, too.
+      this.#closing = over.promise;
+      this.#answers.holdBackUntil(this.#untilAllClosed(over.promise));
+      over.resolve(this.#close());
+    }
+    return this.#context.works.untilOver(this.#closing);
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  #lock(name: string, mode: 'exclusive' | 'shared', { lockDelay }: LockOptions): Lock {
+    const spec = { mode, lockDelay: lockDelaySeconds(lockDelay) };
+    return this.#answers.of(this.#locks.lock(name, spec));
+  }
+
+  async #close(): Promise<void> {
+    this.#ending.abort();
+    const { parts, works, deaths, sessions } = this.#context;
+    const stopWaiting = parts.clock.schedule(CLOSE_PATIENCE_MS, () => {
+      const { names: work } = works;
+      if (work.length === 0) return;
+      parts.observe({ type: 'close-waits', work, waitedMs: CLOSE_PATIENCE_MS });
+    });
+    const all = [
+      this.#shards,
+      this.#locks,
+      this.#groups,
+      this.#schedules,
+      this.#shared,
+      this.#elections,
+    ];
+    const ends = [...this.#closings, ...all.map((one) => () => one.close())];
+    await Promise.all(ends.map((end) => end()));
+    stopWaiting();
+    deaths.close();
+    await Promise.all([sessions.close(works.finished()), this.#clientSessions.close()]);
+    this.#requests.close();
+    this.#onClosed();
+  }
+}

@@ -1,0 +1,145 @@
+import type { LeaseholdEvent, Observer } from '../util/events.ts';
+
+/** The part of a pino logger that leasehold uses. */
+export interface EventLogger {
+  debug(fields: object, message: string): void;
+  info(fields: object, message: string): void;
+  warn(fields: object, message: string): void;
+  error(fields: object, message: string): void;
+}
+
+type Level = keyof EventLogger;
+type Type = LeaseholdEvent['type'];
+type Texts = { [T in Type]: (event: Extract<LeaseholdEvent, { type: T }>) => string };
+
+const WHY_MISSED = {
+  late: 'no process could run it for a minute',
+  running: 'the previous run had not ended',
+} as const;
+
+/** The message of each event, by its level. */
+const LINES = {
+  /** The normal traffic of a busy lock. */
+  debug: {
+    'session-started': (event) => `session ${event.session} started`,
+    'session-ended': (event) =>
+      `session ${event.session} ended${event.deleted ? '' : ', its Lease is left blank'}`,
+    waiting: (event) => `waiting for lock ${event.lock} behind ${String(event.position)}`,
+    acquired: (event) => `acquired lock ${event.lock}`,
+    granted: (event) => `granted lock ${event.lock} to ${event.to}`,
+    released: (event) => `released lock ${event.lock}`,
+    'group-changed': (event) =>
+      `group ${event.group} has ${String(event.members)} members: ${String(event.joined.length)} joined, ${String(event.left.length)} left`,
+    'shard-started': (event) => `started shard ${String(event.shard)} of ${event.shards}`,
+    'shard-ended': (event) =>
+      `ended shard ${String(event.shard)} of ${event.shards}: ${event.reason}`,
+  } satisfies Partial<Texts>,
+  /** Rare changes. */
+  info: {
+    'long-wait': (event) =>
+      `still waiting for lock ${event.lock} after ${seconds(event.waitedMs)}: ${event.why}`,
+    settled: (event) =>
+      `settled lock ${event.lock} for others: dropped ${event.dropped.join(', ')}`,
+    'release-requested': (event) =>
+      `asked to release lock ${event.lock}${event.reason === '' ? '' : `: ${event.reason}`}`,
+    doubt: (event) => `it is unknown whether the ${event.request} of lock ${event.lock} was done`,
+    void: (event) => `attempt ${event.attempt} was declared void: ${event.why}`,
+    challenge: (event) =>
+      `asked session ${event.session} whether it knows that it holds lock ${event.lock}`,
+    'server-answers': (event) => `lock server ${event.server} answers`,
+    leading: (event) => `leading ${event.election}`,
+    'resign-requested': (event) => `asked to resign leadership of ${event.election}`,
+    'leadership-released': (event) => `resigned leadership of ${event.election}`,
+    preempting: (event) =>
+      `asked ${event.leader} to hand ${event.election} over, for a higher priority`,
+    healthy: (event) => `healthy again, so it may lead ${event.election}`,
+    'leader-changed': (event) => `leader of ${event.election}: ${event.leader ?? 'nobody'}`,
+    'run-began': (event) =>
+      `started the run of ${event.schedule} for ${event.tick}${event.tryNumber === 1 ? '' : `, try ${String(event.tryNumber)}`}`,
+    'run-ended': (event) =>
+      `the run of ${event.schedule} for ${event.tick} ended: ${event.outcome}`,
+    'tick-paused': (event) => `${event.schedule} was not run at ${event.tick}, as it is paused`,
+    'member-joined': (event) => `joined group ${event.group}`,
+    'member-left': (event) => `left group ${event.group}`,
+    'shards-assigned': (event) =>
+      `got ${String(event.assigned)} of the ${String(event.count)} shards of ${event.shards}, with ${String(event.members)} members`,
+  } satisfies Partial<Texts>,
+  /** What people may want to look at. */
+  warn: {
+    'session-warning': (event) =>
+      `the session's renewal is overdue: all locks are lost in ${seconds(event.validForMs)} unless the API server answers`,
+    'session-revoked': (event) =>
+      `session ${event.session} is dead (${event.proof}, ${seconds(event.unseenMs)}): its locks are free`,
+    'session-revived': (event) => `session ${event.session} is alive again`,
+    'holder-silent': (event) =>
+      `waiting for lock ${event.lock}: its holder ${event.holder} seems dead, and loses it in ${seconds(event.freeInMs)} unless it renews`,
+    'close-waits': (event) =>
+      `close() has waited for ${seconds(event.waitedMs)} for work that ignores its signal: ${event.work.join(', ')}`,
+    expired: (event) =>
+      `released lock ${event.lock} after ${seconds(event.heldMs)}, as atMost allows no more; its work may go on`,
+    deadlock: (event) => `a deadlock: ${event.cycle}`,
+    'queue-full': (event) =>
+      `the queue of lock ${event.lock} is full (${String(event.waiting)} wait)`,
+    unreadable: (event) => `Lease ${event.lease} cannot be read: ${event.detail}`,
+    'api-trouble': (event) => event.error,
+    'api-warning': (event) => `the API server warns: ${event.warning}`,
+    'server-trouble': (event) => event.error,
+    'leadership-warning': (event) =>
+      `the renewal of ${event.election} is overdue: leadership is lost in ${seconds(event.validForMs)} unless the API server answers`,
+    'duration-differs': (event) =>
+      `${event.leader} leads ${event.election} with a lease duration of ${String(event.seconds)} s, and this candidate has ${String(event.ownSeconds)} s: give all candidates the same, or two may lead at once`,
+    unhealthy: (event) => `not healthy, so not a candidate for ${event.election}: ${event.detail}`,
+    'tick-missed': (event) =>
+      `${event.schedule} was not run at ${event.tick}: ${WHY_MISSED[event.reason]}`,
+  } satisfies Partial<Texts>,
+  error: {
+    'session-lost': (event) =>
+      `session ${event.session} was lost with all of its locks: ${event.detail}`,
+    lost: (event) => `lost lock ${event.lock}: ${event.reason}`,
+    'leadership-lost': (event) => `lost leadership of ${event.election}: ${event.detail}`,
+    'run-failed': (event) =>
+      `the run of ${event.schedule} for ${event.tick} ended: ${event.outcome}: ${event.error}`,
+    'membership-lost': (event) => `lost the membership of group ${event.group}: ${event.reason}`,
+    'shard-failed': (event) =>
+      `shard ${String(event.shard)} of ${event.shards} failed, and starts again in ${seconds(event.retryInMs)}: ${event.error}`,
+  } satisfies Partial<Texts>,
+};
+
+const LEVELS = ['debug', 'info', 'warn', 'error'] as const;
+export const TEXTS: Texts = { ...LINES.debug, ...LINES.info, ...LINES.warn, ...LINES.error };
+
+/** Logs each event as one structured line. Fences are text, as JSON has no bigint. */
+export function logTo(logger: EventLogger): Observer {
+  return (event) => {
+    const [level, text] = lineOf(event);
+    const fields = 'fence' in event ? { ...event, fence: String(event.fence) } : event;
+    logger[level](fields, text);
+  };
+}
+
+/** Events that surprise and that no call rejects with, such as failed work. */
+const SURPRISES: ReadonlySet<Type> = new Set([
+  'run-failed',
+  'shard-failed',
+  'api-warning',
+  'holder-silent',
+  'close-waits',
+]);
+
+/** For programs without a logger: warns of surprises, as Node does of unhandled rejections. */
+export function warnOfSurprise(event: LeaseholdEvent): void {
+  if (SURPRISES.has(event.type)) process.emitWarning(`leasehold: ${lineOf(event)[1]}`);
+}
+
+export function levelOf(type: Type): Level {
+  return LEVELS.find((level) => type in LINES[level]) ?? 'error';
+}
+
+function lineOf(event: LeaseholdEvent): readonly [Level, string] {
+  const describe = TEXTS[event.type] as (of: LeaseholdEvent) => string;
+  return [levelOf(event.type), describe(event)];
+}
+
+function seconds(milliseconds: number): string {
+  return `${(milliseconds / 1_000).toFixed(1)} s`;
+}

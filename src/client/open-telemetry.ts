@@ -1,0 +1,79 @@
+import type { Attributes, Meter, MetricOptions, Tracer } from '@opentelemetry/api';
+import type { Observer } from '../util/events.ts';
+
+/** The OpenTelemetry API sets this when an application registers an SDK. */
+const REGISTERED = Symbol.for('opentelemetry.js.api.1');
+
+/** Buckets for seconds. The default buckets of the SDK are for milliseconds. */
+const SECONDS = {
+  unit: 's',
+  advice: {
+    explicitBucketBoundaries: [
+      ...[0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5],
+      ...[1, 2.5, 5, 10, 30, 60, 300, 900, 3_600],
+    ],
+  },
+} satisfies MetricOptions;
+
+/** An observer for the application's OpenTelemetry SDK. Undefined, without loading anything, if none is registered. */
+export async function openTelemetry(version: string): Promise<Observer | undefined> {
+  if (!(REGISTERED in globalThis)) return undefined;
+  try {
+    const api = await import('@opentelemetry/api');
+    return observerOf(
+      api.metrics.getMeter('leasehold', version),
+      api.trace.getTracer('leasehold', version),
+    );
+  } catch {
+    // The optional peer dependency is missing, so the application's copy of the API cannot be found.
+    return undefined;
+  }
+}
+
+function observerOf(meter: Meter, tracer: Tracer): Observer {
+  const events = meter.createCounter('leasehold.events', {
+    description: 'Events of locks, elections and sessions, by type',
+  });
+  const wait = meter.createHistogram('leasehold.lock.wait', {
+    description: 'Time from asking for a lock to holding it',
+    ...SECONDS,
+  });
+  const hold = meter.createHistogram('leasehold.lock.hold', {
+    description: 'Time for which a lock was held',
+    ...SECONDS,
+  });
+  /** Records a span that ends now, as most spans are known only when they are over. */
+  const span = (name: string, duration: number, attributes: Attributes): void => {
+    const end = Date.now();
+    tracer.startSpan(name, { startTime: end - duration, attributes }).end(end);
+  };
+  return (event) => {
+    events.add(1, { type: event.type });
+    if (event.type === 'acquired') {
+      const attributes = { ...placeOf(event), 'leasehold.how': event.how };
+      wait.record(event.waitedMs / 1_000, attributes);
+      span(`acquire ${event.server ?? event.lock}`, event.waitedMs, {
+        ...attributes,
+        'leasehold.lock': event.lock,
+        'leasehold.fence': String(event.fence),
+      });
+    } else if (event.type === 'released') {
+      hold.record(event.heldMs / 1_000, placeOf(event));
+      span(`hold ${event.server ?? event.lock}`, event.heldMs, {
+        ...placeOf(event),
+        'leasehold.lock': event.lock,
+      });
+    }
+  };
+}
+
+/** Locks of a lock server are too many for metrics of their own. */
+function placeOf({
+  lock,
+  server,
+}: {
+  readonly lock: string;
+  readonly server?: string;
+}): Attributes {
+  return server === undefined ? { 'leasehold.lock': lock } : { 'leasehold.server': server };
+}

@@ -1,0 +1,52 @@
+import type { Duration } from '../util/duration.ts';
+import type { Observer } from '../util/events.ts';
+import type { KubeConfigLike } from '../kube/config/kubeconfig-like.ts';
+import type { EventLogger } from './log.ts';
+
+/** Options of `connect`. */
+export interface ConnectOptions {
+  /**
+   * A kubeconfig file, or a `KubeConfig` of `@kubernetes/client-node`, whose credentials may change later. The default is
+   * the service account of a Pod, and elsewhere what kubectl uses: `KUBECONFIG`, or `~/.kube/config`.
+   */
+  readonly kubeconfig?: string | KubeConfigLike;
+  /** A context of the kubeconfig. The default is its current context. */
+  readonly context?: string;
+  /** The namespace of the Leases. The default is that of the Pod or the context. */
+  readonly namespace?: string;
+  /** How this process appears in Leases. The default is the name of the Pod, or of the host with the process id. */
+  readonly identity?: string;
+  /**
+   * How long the locks of a dead process stay taken: whole seconds from `'2s'` to `'1h'`. The default is `'15s'`. See
+   * `docs/configuration.md`.
+   */
+  readonly ttl?: Duration;
+  /**
+   * The heartbeat stops when nothing has needed it for this long, or for up to twice as long. The next lock then costs one
+   * more write. At least `'1s'`; `Infinity` never stops it. The default is `'1m'`.
+   */
+  readonly restAfter?: Duration;
+  /** A pino logger, or one with the same methods. Nothing is logged by default. */
+  readonly logger?: EventLogger;
+  /** Called with every event of locks, elections and the session. */
+  readonly onEvent?: Observer;
+  /** Whether `connect` checks the permissions, so that a missing one shows up there. The default is `true`. */
+  readonly checkPermissions?: boolean;
+  /**
+   * How long to retry while the API server cannot be reached. The default is 30 s in a Pod, and one attempt elsewhere.
+   * Failures are reported as event `api-trouble`. Lasting problems, such as a missing permission, fail earlier: see
+   * `docs/configuration.md`.
+   */
+  readonly connectTimeout?: Duration;
+  /**
+   * Call `close()` on SIGTERM, SIGINT (Ctrl-C), SIGHUP (the terminal was closed) and SIGUSR2 (nodemon), and then let
+   * the signal end the process. If the application listens for SIGTERM or SIGINT itself, it has to end the process.
+   * `docs/api.md` has the details. The default is `false`.
+   *
+   * `'unless-handled'` leaves a signal to the application if it listens for it. The application then has to call
+   * `close()`.
+   */
+  readonly releaseOnSignals?: boolean | 'unless-handled';
+  /** The same for SIGTERM only. After Ctrl-C, locks stay taken for the TTL. The default is `false`. */
+  readonly releaseOnSigterm?: boolean;
+}

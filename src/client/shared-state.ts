@@ -1,0 +1,55 @@
+import type { BarrierContext } from '../primitives/state/arrival.ts';
+import { barrierKind } from '../primitives/state/barrier-kind.ts';
+import { Barrier, leaveAll, type BarrierOptions } from '../primitives/state/barrier.ts';
+import { invalid } from '../util/errors.ts';
+import { COUNTER, Counter } from '../primitives/state/counter.ts';
+import { isLatchCount, Latch, latchKind, type LatchOptions } from '../primitives/state/latch.ts';
+import type { Patience } from '../primitives/state/patience.ts';
+import type { StateContext } from '../primitives/state/state-cell.ts';
+import { States } from '../primitives/state/states.ts';
+
+/** A barrier needs an annotation for each party, and all of them must fit into one Lease. */
+const MOST_PARTIES = 500;
+
+/** The counters, latches and barriers of one process in one namespace. */
+export class SharedState {
+  readonly #context: BarrierContext;
+  readonly #states: States;
+  readonly #waiting = new Map<Patience, Promise<void>>();
+
+  constructor(context: BarrierContext & StateContext) {
+    this.#context = context;
+    this.#states = new States(context);
+  }
+
+  counter(name: string): Counter {
+    const cell = this.#states.cell(name, 'counter', COUNTER);
+    return new Counter(name, cell);
+  }
+
+  latch(name: string, { count }: LatchOptions): Latch {
+    if (!isLatchCount(count)) {
+      throw invalid(
+        `a latch is counted down from 1 to 1,000,000,000: its count is ${String(count)}`,
+      );
+    }
+    const cell = this.#states.cell(name, `latch ${String(count)}`, latchKind(name, count));
+    return new Latch(name, count, cell);
+  }
+
+  barrier(name: string, { parties }: BarrierOptions): Barrier {
+    if (!Number.isInteger(parties) || parties < 1 || parties > MOST_PARTIES) {
+      throw invalid(
+        `a barrier has from 1 to ${String(MOST_PARTIES)} parties: it is ${String(parties)}`,
+      );
+    }
+    const cell = this.#states.cell(name, `barrier ${String(parties)}`, barrierKind(name, parties));
+    return new Barrier(name, parties, this.#context, cell, this.#waiting);
+  }
+
+  /** Rejects all waiting calls, and breaks the barriers that they wait at. */
+  async close(): Promise<void> {
+    await leaveAll(this.#waiting);
+    await this.#states.close();
+  }
+}

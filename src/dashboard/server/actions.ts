@@ -1,0 +1,182 @@
+import { core, leases, reviewAccess, type Rule } from '../../kube/access-review.ts';
+import type { Requests } from '../../kube/transport/transport.ts';
+import type { Snapshot } from '../../inspect/snapshot.ts';
+import type {
+  DeadlockMemberView,
+  DeadlockView,
+  ElectionView,
+  EntryView,
+  LeaseNames,
+  LockView,
+  View,
+} from '../../inspect/views.ts';
+import type { Action, ActionChoice, Choice, Repair } from '../shared/messages.ts';
+
+interface RepairKind {
+  readonly label: string;
+  readonly rules: readonly Rule[];
+  /** The role of the Helm chart that has these rules, if it is not `leasehold-repair`. */
+  readonly role?: string;
+}
+
+const REPAIRS: Readonly<Record<Repair, RepairKind>> = {
+  ask: { label: 'Ask for the lock', rules: [leases('get', 'update')] },
+  take: {
+    label: 'Take by force',
+    rules: [leases('get', 'update', 'patch', 'delete')],
+  },
+  revoke: {
+    label: 'Free its locks',
+    rules: [leases('get', 'list', 'update', 'delete')],
+  },
+  resign: { label: 'Ask to resign', rules: [leases('get', 'update')] },
+  pause: { label: 'Pause', rules: [leases('get', 'update')] },
+  resume: { label: 'Resume', rules: [leases('get', 'update')] },
+  trigger: { label: 'Run once now', rules: [leases('get', 'update')] },
+  resize: { label: 'Change permits', rules: [leases('get', 'create', 'update', 'delete')] },
+  'delete-pod': { label: 'Delete the Pod', rules: [core('pods', 'get', 'delete')], role: 'edit' },
+};
+
+type More = Partial<Omit<Action, 'repair' | 'namespace' | 'target'>>;
+
+/** Repairs what has this Lease. */
+export function actionOn(
+  repair: Repair,
+  { namespace, lease }: Pick<LeaseNames, 'namespace' | 'lease'>,
+  more: More = {},
+): Action {
+  return { repair, label: REPAIRS[repair].label, namespace, target: lease, ...more };
+}
+
+export function removeEntry(lock: LockView, attempt: string): Action {
+  return actionOn('take', lock, { label: 'Remove the entry', attempt });
+}
+
+export function deletePod(namespace: string, pod: string, more?: More): Action {
+  return actionOn('delete-pod', { namespace, lease: pod }, more);
+}
+
+/** Deletes one of the Pods that wait for each other. Undefined if none of these processes has a Pod. */
+export function endDeadlock({ members }: DeadlockView, snapshot: Snapshot): Action | undefined {
+  const all = members
+    .flatMap((member): Choice[] => {
+      const { pod, holds, waitsFor } = member;
+      const since = waitsSince(member, snapshot);
+      return pod === null
+        ? []
+        : [{ target: pod, lock: holds.name, waitsFor: waitsFor.name, since }];
+    })
+    // Who has waited for the shortest time probably loses the least work.
+    .sort((a, b) => b.since - a.since);
+  const choices = [...new Map(all.toReversed().map((one) => [one.target, one])).values()].reverse();
+  const [first] = choices;
+  if (!first) return undefined;
+  const { target, lock, waitsFor } = first;
+  const namespace = members[0]?.holds.namespace ?? '';
+  return deletePod(namespace, target, { label: 'Delete one Pod', lock, waitsFor, choices });
+}
+
+/** Since when a process in a deadlock waits: milliseconds since the epoch. */
+export function waitsSince({ waitsFor, attempt }: DeadlockMemberView, snapshot: Snapshot): number {
+  const queue = snapshot.lockNamed(waitsFor.namespace, waitsFor.name)?.queue ?? [];
+  return queue.find(({ id }) => id === attempt)?.since ?? 0;
+}
+
+/** All that people can do about it: what harms least comes first. */
+export function actionsOf(view: View): Action[] {
+  switch (view.kind) {
+    case 'Lock':
+      return lockActions(view);
+    case 'Election':
+      return electionActions(view);
+    case 'Schedule':
+      if (view.state === 'unreadable') return [];
+      return [actionOn(view.paused ? 'resume' : 'pause', view), actionOn('trigger', view)];
+    case 'Session':
+      return [
+        ...(view.pod === null ? [] : [deletePod(view.namespace, view.pod)]),
+        ...(view.state === 'blank' ? [] : [actionOn('revoke', view)]),
+      ];
+    default:
+      return [];
+  }
+}
+
+function lockActions(view: LockView): Action[] {
+  const { namespace, name, holders, unreadableHolders, probableHolders, permits } = view;
+  const living = probableHolders.filter(({ sessionState }) => sessionState === 'live');
+  const podsOf = (all: readonly Pick<EntryView, 'pod'>[]): string[] => [
+    ...new Set(all.flatMap(({ pod }) => pod ?? [])),
+  ];
+  const isAlone = holders.length === 1;
+  return [
+    ...(holders.length > 0 ? [actionOn('ask', view)] : []),
+    ...podsOf(holders).map((pod) =>
+      deletePod(namespace, pod, {
+        lock: name,
+        ...(isAlone ? {} : { label: `Delete Pod ${pod}` }),
+      }),
+    ),
+    ...podsOf(living).map((pod) => deletePod(namespace, pod)),
+    ...unreadableHolders.map((attempt) => removeEntry(view, attempt)),
+    ...(permits ? [actionOn('resize', view)] : []),
+    ...holders.map(({ attempt, process, session }) => {
+      const label = isAlone ? 'Take by force' : `Take from ${process ?? session}`;
+      return actionOn('take', view, { attempt, label, isLast: true });
+    }),
+  ];
+}
+
+function electionActions(view: ElectionView): Action[] {
+  const { namespace, leader, strategy, last, candidates } = view;
+  if (leader === null || strategy !== null) return [];
+  // A leader that was cut off may still work as if it led.
+  const silent = last?.reason === 'silent' ? last.leader : undefined;
+  const pod = candidates.find(({ identity }) => identity === silent)?.pod;
+  return [
+    actionOn('resign', view),
+    ...(pod ? [deletePod(namespace, pod, { label: `Delete Pod ${pod}` })] : []),
+  ];
+}
+
+/** Somebody may be given a role while the page is open. */
+const REMEMBER_MS = 60_000;
+
+/** What this user may do in each namespace, as the API server says. */
+export class Permissions {
+  readonly #requests: Requests;
+  readonly #answers = new Map<
+    string,
+    { readonly isAllowed: Promise<boolean>; readonly until: number }
+  >();
+
+  constructor(requests: Requests) {
+    this.#requests = requests;
+  }
+
+  /** Adds to the action what is missing for it. */
+  async judge(action: Action): Promise<ActionChoice> {
+    const { role = 'leasehold-repair', rules } = REPAIRS[action.repair];
+    const needed = rules.flatMap(({ group, resource, verbs }) =>
+      verbs.map((verb) => ({ namespace: action.namespace, group, resource, verb })),
+    );
+    const allowed = await Promise.all(needed.map((one) => this.#isAllowed(one)));
+    const missing = needed.filter((_, index) => !allowed[index]);
+    if (missing.length === 0) return action;
+    const verbs = missing.map(({ verb }) => verb).join(', ');
+    const forbidden = `needs the role ${role}: you may not ${verbs} ${missing[0]?.resource ?? ''}`;
+    return { ...action, forbidden };
+  }
+
+  /** What the API server does not say is tried. */
+  async #isAllowed(access: Parameters<typeof reviewAccess>[1]): Promise<boolean> {
+    const key = Object.values(access).join('/');
+    const known = this.#answers.get(key);
+    if (known && known.until > Date.now()) return known.isAllowed;
+    const isAllowed = reviewAccess(this.#requests, access).then(
+      (outcome) => outcome.kind !== 'done' || outcome.body !== false,
+    );
+    this.#answers.set(key, { isAllowed, until: Date.now() + REMEMBER_MS });
+    return isAllowed;
+  }
+}

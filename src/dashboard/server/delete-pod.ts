@@ -1,0 +1,83 @@
+import type { V1Pod } from '@kubernetes/client-node';
+import { invalid } from '../../util/errors.ts';
+import { isMissing } from '../../kube/outcome.ts';
+import { errorOf, foundBy } from '../../kube/status-error.ts';
+import type { Wire } from '../../protocol/wire.ts';
+import { listLeases } from '../../inspect/list.ts';
+import { Snapshot } from '../../inspect/snapshot.ts';
+import { EXIT } from '../../cli-runtime/exit-codes.ts';
+import { listed } from '../../cli-runtime/output/text.ts';
+import type { RepairRun } from '../../admin/commands/repair-run.ts';
+import type { Action } from '../shared/messages.ts';
+
+const DNS_NAME = /^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$/;
+const MOST_NAMES = 10;
+
+type Pod = Wire<V1Pod & Required<Pick<V1Pod, 'metadata'>>>;
+
+/** Deletes the Pod that the user saw, as `kubectl delete pod` does: it may release its locks before it ends. */
+export async function deletePod(
+  run: RepairRun,
+  { target: name, lock, waitsFor }: Pick<Action, 'target' | 'lock' | 'waitsFor'>,
+): Promise<number> {
+  if (!DNS_NAME.test(name)) {
+    throw invalid(`${JSON.stringify(name)} is no name of a Pod`);
+  }
+  const { transport } = run.cluster;
+  const { namespace } = run;
+  const path = `/api/v1/namespaces/${namespace}/pods/${name}`;
+  const read = foundBy(await transport.request<Pod>({ method: 'GET', path }), `Pod ${name}`);
+  if (!read) {
+    run.complain(`there is no Pod ${name} in namespace ${namespace} any more`);
+    return EXIT.noSuchName;
+  }
+  const { metadata, spec, status } = read.body;
+  const { holds, waits } = await locksOfPod(run, name);
+  const owner = metadata.ownerReferences?.find(({ controller }) => controller);
+  run.facts([
+    ['Pod', `${name}, ${status?.phase ?? 'in an unknown phase'}`],
+    ['node', spec?.nodeName ?? 'unknown'],
+    ['holds', listed(holds, MOST_NAMES)],
+    ...(waits.length === 0 ? [] : [['waits for', listed(waits, MOST_NAMES)] as const]),
+  ]);
+  run.paragraph('Its program is told to end. Its locks are free when it has ended.');
+  run.paragraph(
+    owner
+      ? `${owner.kind} ${owner.name} starts another Pod in its place.`
+      : 'Nothing starts another Pod in its place.',
+  );
+  const declined = await run.confirm('Delete this Pod?');
+  if (declined !== undefined) return declined;
+  const now = await locksOfPod(run, name);
+  if (lock !== undefined && !now.holds.includes(lock)) {
+    return run.unchanged(`Pod ${name} does not hold lock ${lock} any more`, {});
+  }
+  if (waitsFor !== undefined && !now.waits.includes(waitsFor)) {
+    return run.unchanged(`Pod ${name} does not wait for lock ${waitsFor} any more`, {});
+  }
+  const preconditions = { uid: metadata.uid };
+  const body = { apiVersion: 'v1', kind: 'DeleteOptions', preconditions };
+  const outcome = await transport.request({ method: 'DELETE', path, body });
+  if (isMissing(outcome) || (outcome.kind === 'refused' && outcome.status === 409)) {
+    return run.unchanged(`Pod ${name} was replaced or deleted meanwhile`, {});
+  }
+  if (outcome.kind !== 'done') throw errorOf(outcome, `delete Pod ${name}`);
+  run.line(`Pod ${name} ends.`);
+  return 0;
+}
+
+async function locksOfPod(
+  { cluster, namespace }: RepairRun,
+  name: string,
+): Promise<{ readonly holds: readonly string[]; readonly waits: readonly string[] }> {
+  const { facts, at } = await listLeases(cluster.transport, cluster.clock, { namespace });
+  const snapshot = new Snapshot(facts, at);
+  const sessions = facts
+    .filter((one) => one.kind === 'session')
+    .filter(({ pod }) => pod === name)
+    .map((one) => snapshot.view(one));
+  return {
+    holds: sessions.flatMap(({ holds }) => holds).sort(),
+    waits: sessions.flatMap(({ waitsFor }) => waitsFor).sort(),
+  };
+}

@@ -1,0 +1,268 @@
+import { randomUUID } from 'node:crypto';
+import { textOf } from '../../util/errors.ts';
+import type { Cluster } from '../../kube/cluster.ts';
+import { checkNamespace } from '../../protocol/lease-name.ts';
+import { checkReason } from '../../protocol/metadata.ts';
+import { listSnapshot } from '../../inspect/list.ts';
+import { Snapshot } from '../../inspect/snapshot.ts';
+import { EXIT } from '../../cli-runtime/exit-codes.ts';
+import { release } from '../../admin/commands/run-release.ts';
+import type { RepairFlags } from '../../admin/commands/options.ts';
+import { runPause, runTrigger } from '../../admin/commands/run-pause-and-trigger.ts';
+import { RepairRun } from '../../admin/commands/repair-run.ts';
+import { runResign } from '../../admin/commands/run-resign.ts';
+import { runResize } from '../../admin/commands/run-resize.ts';
+import { runRevoke } from '../../admin/commands/run-revoke.ts';
+import type { LockView } from '../../inspect/views.ts';
+import { withConnectionFlags } from '../../cli-runtime/output/command-line.ts';
+import { actionsOf, type Permissions } from './actions.ts';
+import { deletePod } from './delete-pod.ts';
+import type { Feed } from './feed.ts';
+import {
+  nameOfProcess,
+  type Action,
+  type Outcome,
+  type Question,
+  type Risk,
+  type Watch,
+} from '../shared/messages.ts';
+import { lockNamed, outlookOf } from './outlook.ts';
+
+/** A question that nobody has answered for this long is forgotten: what it showed is old by then. */
+const FORGOTTEN_MS = 600_000;
+
+/** What the command knows of a lock besides its holder. */
+const KEPT_FACTS: ReadonlySet<string> = new Set(['beside', 'next']);
+
+type Values = Readonly<Record<string, string>>;
+
+interface Asking {
+  readonly action: Action;
+  readonly risk: Risk | undefined;
+  readonly run: DialogRun;
+  readonly ended: Promise<Outcome>;
+  readonly forget: () => void;
+}
+
+/**
+ * Repairs that wait for an answer. Each does what its command does: it shows what it has found, and changes nothing if that
+ * is no longer true after the answer.
+ */
+export class Dialogs {
+  readonly #cluster: Cluster;
+  readonly #permissions: Permissions;
+  readonly #feed: () => Feed;
+  readonly #asking = new Map<string, Asking>();
+
+  constructor(cluster: Cluster, permissions: Permissions, feed: () => Feed) {
+    this.#cluster = cluster;
+    this.#permissions = permissions;
+    this.#feed = feed;
+  }
+
+  /** @throws LeaseholdError if the API server refuses to show what the repair is about */
+  async begin(action: Action, values: Values): Promise<Question> {
+    checkNamespace(action.namespace);
+    const run = new DialogRun({ ...this.#cluster, namespace: action.namespace });
+    const code = perform(action, values, run);
+    const ended = code.then(
+      (result): Outcome => ({ isDone: result === 0, said: run.said }),
+      (error: unknown): Outcome => ({
+        isDone: false,
+        said: [...run.said, withConnectionFlags(textOf(error))],
+      }),
+    );
+    const shown = await Promise.race([run.asked.promise, ended]);
+    if ('isDone' in shown) return { facts: [], said: shown.said };
+    const id = randomUUID();
+    const stop = this.#cluster.clock.schedule(FORGOTTEN_MS, () => void this.answer(id, false));
+    const { facts, said, risk, first } = await this.#outlook(action);
+    this.#asking.set(id, { action, risk, run, ended, forget: stop });
+    return {
+      id,
+      facts: facts
+        ? [...facts, ...shown.facts.filter(([name]) => KEPT_FACTS.has(name))]
+        : shown.facts,
+      said: said ?? shown.said,
+      risk,
+      first: first && (await this.#permissions.judge(first)),
+    };
+  }
+
+  async #outlook(action: Action): ReturnType<typeof outlookOf> {
+    const isForced = action.repair === 'revoke' || action.repair === 'take';
+    const snapshot = isForced ? await this.#read(action.namespace) : this.#feed().snapshot();
+    return outlookOf(action, snapshot, this.#cluster.transport);
+  }
+
+  /** Only a fresh list may call a holder dead. If it fails, the empty snapshot makes every holder count as alive. */
+  async #read(namespace: string): Promise<Snapshot> {
+    const { transport, clock } = this.#cluster;
+    return listSnapshot(transport, clock, { namespace }).then(
+      ({ snapshot }) => snapshot,
+      () => new Snapshot([], clock.wall()),
+    );
+  }
+
+  /** Undefined if there is no such question, or it was answered. */
+  async answer(id: string, isYes: boolean, values: Values = {}): Promise<Outcome | undefined> {
+    const asking = this.#asking.get(id);
+    if (!asking) return undefined;
+    this.#asking.delete(id);
+    asking.forget();
+    const { action, risk, run, ended } = asking;
+    if (
+      isYes &&
+      risk &&
+      risk.tone !== 'bad' &&
+      (await this.#outlook(action)).risk?.tone === 'bad'
+    ) {
+      run.answer(false);
+      return { isDone: false, said: ['Nothing was changed: the holder may be alive after all.'] };
+    }
+    const { history } = this.#feed();
+    const snapshot = this.#feed().snapshot();
+    const at = this.#cluster.clock.wall();
+    run.answer(isYes, values);
+    const outcome = await ended;
+    if (!isYes || !outcome.isDone) return outcome;
+    if (action.repair === 'delete-pod') history.podDeleted(action, snapshot, at);
+    const { namespace, target, lock } = action;
+    const name = action.repair === 'ask' ? target : lock;
+    const view = name && lockNamed(snapshot, namespace, name);
+    const watch = view ? await this.#watch(action, view, run.kept) : undefined;
+    return { ...outcome, isDone: watch !== undefined || run.kept.length === 0, watch };
+  }
+
+  /** Undefined if the repair has ended, as far as it is known. */
+  async #watch(
+    { repair, target }: Action,
+    view: LockView,
+    kept: readonly string[],
+  ): Promise<Watch | undefined> {
+    const holders = view.holders.filter(({ attempt, pod }) =>
+      repair === 'ask' ? kept.includes(attempt) : pod === target,
+    );
+    if (holders.length === 0) return undefined;
+    const names = holders.map(nameOfProcess).join(', ');
+    const { namespace, lease } = view;
+    const watch = {
+      lock: { kind: 'lock', namespace, lease },
+      attempts: holders.map(({ attempt }) => attempt),
+    } as const;
+    if (repair !== 'ask')
+      return { ...watch, text: `${names} is ending, and still has lock ${view.name}.`, next: [] };
+    const all = actionsOf({ ...view, holders });
+    const pods = all.filter((one) => one.repair === 'delete-pod');
+    const next = pods.length > 0 ? pods : all.filter((one) => one.repair === 'take');
+    const has = holders.length === 1 ? 'has' : 'have';
+    return {
+      ...watch,
+      text: `${names} ${has} been asked, and still ${has} it.`,
+      next: await Promise.all(next.map((one) => this.#permissions.judge(one))),
+    };
+  }
+
+  close(): void {
+    for (const id of this.#asking.keys()) void this.answer(id, false);
+  }
+}
+
+async function perform(action: Action, values: Values, run: DialogRun): Promise<number> {
+  const { repair, target, attempt, namespace } = action;
+  const { reason = '', permits = '' } = values;
+  const flags: RepairFlags = { namespace, dialog: (work) => work(run) };
+  switch (repair) {
+    case 'ask':
+      return release(target, { ...flags, ask: true, reason });
+    case 'take':
+      return release(target, { ...flags, force: true, ...(attempt && { attempt }) });
+    case 'revoke':
+      return runRevoke(target, flags);
+    case 'resign':
+      return runResign(target, flags);
+    case 'resize':
+      return runResize(target, { ...flags, permits });
+    case 'pause':
+    case 'resume':
+      return runPause(target, { ...flags, reason }, repair === 'pause');
+    case 'trigger':
+      return runTrigger(target, flags);
+    case 'delete-pod':
+      return deletePod(run, action);
+  }
+}
+
+/** What the result of `leasehold release --ask` has. */
+interface Reported {
+  readonly asked?: readonly string[];
+  /** Null if that is unknown. */
+  readonly kept?: readonly string[] | null;
+}
+
+/** A repair of the command line that asks in the browser instead of in the terminal. */
+class DialogRun extends RepairRun {
+  readonly asked = Promise.withResolvers<Question>();
+  readonly #answer = Promise.withResolvers<boolean>();
+  #facts: Question['facts'] = [];
+  #said: string[] = [];
+  #reason: string | undefined;
+  #kept: readonly string[] = [];
+
+  constructor(cluster: Cluster) {
+    super(cluster, {});
+  }
+
+  /** What was said since the question, or since the beginning. */
+  get said(): readonly string[] {
+    return this.#said;
+  }
+
+  /** Attempts that were asked for the lock and have not released it, as far as it is known. */
+  get kept(): readonly string[] {
+    return this.#kept;
+  }
+
+  answer(isYes: boolean, { reason }: Values = {}): void {
+    this.#reason = reason;
+    this.#answer.resolve(isYes);
+  }
+
+  override reason(given: string): string {
+    const reason = this.#reason ?? given;
+    checkReason(reason);
+    return reason;
+  }
+
+  override line(text = ''): void {
+    const trimmed = text.trim();
+    if (trimmed !== '') this.#said.push(trimmed);
+  }
+
+  override complain(text: string): void {
+    this.line(`${text.charAt(0).toUpperCase()}${text.slice(1)}`);
+  }
+
+  override facts(facts: Question['facts']): void {
+    // The line before them names what they are about, as the title of the dialog does.
+    this.#said = [];
+    // The dialog has a field for the reason.
+    this.#facts = facts.filter(([name]) => name !== 'reason');
+  }
+
+  override paragraph(text: string): void {
+    this.line(text);
+  }
+
+  override async confirm(): Promise<number | undefined> {
+    this.asked.resolve({ facts: this.#facts, said: this.#said });
+    const isYes = await this.#answer.promise;
+    this.#said = [];
+    return isYes ? undefined : EXIT.declined;
+  }
+
+  override report({ asked = [], kept }: Reported): Promise<void> {
+    this.#kept = kept ?? asked;
+    return Promise.resolve();
+  }
+}

@@ -1,0 +1,217 @@
+import { connectTo } from '../../client/connect.ts';
+import { pause } from '../../util/clock.ts';
+import { textOf } from '../../util/errors.ts';
+import type { Cluster } from '../../kube/cluster.ts';
+import { Transport } from '../../kube/transport/transport.ts';
+import type { Leasehold } from '../../index.ts';
+import type { ServerFacts } from '../../inspect/facts.ts';
+import {
+  entriesOf,
+  findServed,
+  listServed,
+  snapshotOfServed,
+  unreadSession,
+} from '../../inspect/served.ts';
+import type { Snapshot } from '../../inspect/snapshot.ts';
+import type { LockView } from '../../inspect/views.ts';
+import { leaseApi } from '../../kube/lease/lease-api.ts';
+import type { ToldLock } from '../../lock-server/server/questions.ts';
+import { recoveredBy } from '../../lock-server/server/partition-term.ts';
+import { serviceNames } from '../../lock-server/server/service-names.ts';
+import { warnings } from '../../cli-runtime/connection-options.ts';
+import { forwardingNetwork } from '../../cli-runtime/port-forwarding.ts';
+import type { Found, Inside, Row, Served, SubjectId } from '../shared/messages.ts';
+import { livingServers, lockRow } from './rows.ts';
+import { servedNames, servedSubject } from './subjects.ts';
+
+/** The same question is not asked again before, however many pages want to know. */
+const FRESH_MS = 1_000;
+/** A list takes the servers and the network more. */
+const FRESH_LIST_MS = 5_000;
+/** Without a question for so long, the connections end. */
+const IDLE_MS = 60_000;
+const DEADLINE_MS = 3_000;
+/** A search does not wait longer for a server. */
+const PATIENCE_MS = 1_500;
+const MOST_SERVERS = 10;
+const MOST_NAMES = 10;
+const MOST_LOCKS = 100;
+
+type Client = Pick<Leasehold, 'server' | 'close'>;
+
+/** Tells of locks that are in the memory of lock servers. Connects to these only while somebody asks. */
+export class LockServers {
+  readonly #cluster: Cluster;
+  readonly #connect: (namespace: string) => Promise<Client>;
+  readonly #snapshot: () => Snapshot;
+  readonly #connected = new Map<string, { readonly client: Promise<Client>; forget: () => void }>();
+  /** What was asked a moment ago, by the question. */
+  readonly #answers = new Map<string, Promise<unknown>>();
+
+  /** @param snapshot - the Leases at this moment */
+  constructor(
+    cluster: Cluster,
+    snapshot: () => Snapshot,
+    connect = (namespace: string): Promise<Client> => connectIn(cluster, namespace),
+  ) {
+    this.#cluster = cluster;
+    this.#snapshot = snapshot;
+    this.#connect = connect;
+  }
+
+  async page({ namespace, lease }: SubjectId): Promise<{ view?: LockView; served: Served }> {
+    const names = servedNames(lease);
+    const service = this.#running(namespace).find(({ name }) => name === names?.server);
+    if (!names || !service) {
+      return { served: { problem: `no server of ${names?.server ?? lease} runs` } };
+    }
+    try {
+      const view = await this.#lock(service, names.lock);
+      return view ? { view, served: { row: rowOf(view) } } : { served: {} };
+    } catch (error) {
+      return { served: { problem: textOf(error) } };
+    }
+  }
+
+  /** Finds locks by their whole names. A server that does not answer soon is left out, until somebody asks again. */
+  async find(names: readonly string[]): Promise<Found> {
+    const wanted = names.slice(0, MOST_NAMES);
+    const asked = await Promise.allSettled(
+      this.#running()
+        .slice(0, MOST_SERVERS)
+        .map((service) =>
+          Promise.race([
+            Promise.all(wanted.map((name) => this.#lock(service, name))),
+            pause(this.#cluster.clock, PATIENCE_MS),
+          ]),
+        ),
+    );
+    const views = asked.flatMap((one) => (one.status === 'fulfilled' ? (one.value ?? []) : []));
+    return {
+      rows: views.flatMap((view) => (view ? [rowOf(view)] : [])),
+      problems: asked.flatMap((one) => (one.status === 'rejected' ? [textOf(one.reason)] : [])),
+    };
+  }
+
+  async inside({ namespace, lease }: SubjectId): Promise<Inside> {
+    const nothing = { rows: [], total: 0, recovering: null };
+    const service = this.#running(namespace).find((one) => one.lease === lease);
+    if (!service) return nothing;
+    try {
+      return await this.#once(`list ${namespace}/${lease}`, FRESH_LIST_MS, () =>
+        this.#list(service),
+      );
+    } catch (error) {
+      return { ...nothing, problem: textOf(error) };
+    }
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([...this.#connected.keys()].map((namespace) => this.#end(namespace)));
+  }
+
+  #running(namespace?: string): ServerFacts[] {
+    const snapshot = this.#snapshot();
+    return snapshot.facts
+      .filter((one) => one.kind === 'server')
+      .filter((one) => namespace === undefined || one.namespace === namespace)
+      .filter((one) => livingServers(snapshot.view(one)) > 0);
+  }
+
+  async #lock({ namespace, name }: ServerFacts, lock: string): Promise<LockView | undefined> {
+    const question = `lock ${JSON.stringify([namespace, name, lock])}`;
+    const told = await this.#once(question, FRESH_MS, async () => {
+      const server = (await this.#client(namespace)).server(name);
+      await server.reach(lock);
+      return findServed(server, lock);
+    });
+    return told ? this.#views(namespace, name, [told])[0] : undefined;
+  }
+
+  async #list({ namespace, name }: ServerFacts): Promise<Inside> {
+    const server = (await this.#client(namespace)).server(name);
+    const { partitions } = await server.reach();
+    const { told, total, recovering } = await listServed(server, partitions, MOST_LOCKS);
+    const api = leaseApi(this.#cluster.transport, namespace, DEADLINE_MS);
+    const ends = await Promise.all(
+      recovering.map(async (partition) => {
+        const read = await api.get(serviceNames(name).partition(partition));
+        return read.kind === 'done' ? [recoveredBy(read.body)] : [];
+      }),
+    );
+    const known = ends.flat();
+    const until = known.length === 0 ? null : Math.max(...known);
+    return {
+      rows: this.#views(namespace, name, told).map(rowOf),
+      total,
+      recovering: recovering.length === 0 ? null : { parts: recovering.length, until },
+    };
+  }
+
+  #views(namespace: string, server: string, told: readonly ToldLock[]): LockView[] {
+    const { facts, at } = this.#snapshot();
+    const sessions = new Map(
+      facts
+        .filter((one) => one.kind === 'session')
+        .filter((one) => one.namespace === namespace)
+        .map((one) => [one.lease, one]),
+    );
+    // The locks and the sessions are from different moments, so a missing session may have just begun or ended in order.
+    for (const { session } of told.flatMap(entriesOf)) {
+      if (!sessions.has(session)) sessions.set(session, unreadSession(session, namespace, at));
+    }
+    const { snapshot, locks } = snapshotOfServed(told, { namespace, server }, sessions, at);
+    return locks.map((one) => snapshot.view(one));
+  }
+
+  /** Answers the same question with the same answer for a moment. */
+  #once<Answer>(question: string, fresh: number, query: () => Promise<Answer>): Promise<Answer> {
+    const known = this.#answers.get(question);
+    if (known) return known as Promise<Answer>;
+    const answer = query();
+    this.#answers.set(question, answer);
+    const forget = (): void => {
+      this.#cluster.clock.schedule(fresh, () => this.#answers.delete(question));
+    };
+    answer.then(forget, forget);
+    return answer;
+  }
+
+  #client(namespace: string): Promise<Client> {
+    const end = (): void => void this.#end(namespace);
+    let connected = this.#connected.get(namespace);
+    if (!connected) {
+      connected = { client: this.#connect(namespace), forget: () => undefined };
+      this.#connected.set(namespace, connected);
+      // Another question tries again.
+      connected.client.catch(end);
+    }
+    connected.forget();
+    connected.forget = this.#cluster.clock.schedule(IDLE_MS, end);
+    return connected.client;
+  }
+
+  /** Never rejects. */
+  async #end(namespace: string): Promise<void> {
+    const connected = this.#connected.get(namespace);
+    this.#connected.delete(namespace);
+    connected?.forget();
+    await connected?.client.then(
+      (client) => client.close(),
+      () => undefined,
+    );
+  }
+}
+
+/** Uses the access of the open cluster: the kubeconfig may name another cluster by now, or may never have named this one. */
+function connectIn(cluster: Cluster, namespace: string): Promise<Client> {
+  // The client closes its transport.
+  const own = { ...cluster, namespace, transport: new Transport(cluster.access, cluster.clock) };
+  const purpose = { networkOf: forwardingNetwork };
+  return connectTo(() => Promise.resolve(own), { onEvent: warnings() }, purpose);
+}
+
+function rowOf(view: LockView): Row {
+  const { namespace, name, server = '' } = view;
+  return lockRow(servedSubject(namespace, server, name), view);
+}

@@ -1,0 +1,128 @@
+import { isMissing } from '../../kube/outcome.ts';
+import type { Transport } from '../../kube/transport/transport.ts';
+import type { SessionFacts } from '../../inspect/facts.ts';
+import type { Snapshot } from '../../inspect/snapshot.ts';
+import { restartedOf } from '../../inspect/surroundings.ts';
+import type { EntryView, LockView } from '../../inspect/views.ts';
+import { durationText, listed } from '../../cli-runtime/output/text.ts';
+import { deletePod } from './actions.ts';
+import { nameOfProcess, type Action, type Question, type Risk } from '../shared/messages.ts';
+
+const DEADLINE_MS = 3_000;
+const MOST_NAMES = 5;
+
+const SAFE: Risk = { tone: 'good', text: 'Two processes cannot hold the lock at once.' };
+const STEAL: Risk = { tone: 'bad', text: 'Two processes may work at once.' };
+
+/** What the page knows of those whom a repair hits. Facts and texts replace those of the command. */
+interface Outlook extends Pick<Question, 'risk'> {
+  readonly facts?: Question['facts'];
+  readonly said?: readonly string[];
+  readonly first?: Action | undefined;
+}
+
+export async function outlookOf(
+  action: Action,
+  snapshot: Snapshot,
+  transport: Transport,
+): Promise<Outlook> {
+  const { repair, namespace, target } = action;
+  switch (repair) {
+    case 'ask': {
+      const { holders = [] } = lockNamed(snapshot, namespace, target) ?? {};
+      if (holders.length === 0) return { risk: SAFE };
+      const names = [...new Set(holders.map(nameOfProcess))];
+      const said = [
+        'It decides itself. A program that hangs, or ignores requests, keeps the lock.',
+      ];
+      return { facts: [['holder', listed(names, MOST_NAMES)]], said, risk: SAFE };
+    }
+    case 'resign':
+    case 'delete-pod':
+      return { risk: SAFE };
+    case 'revoke': {
+      const session = snapshot.sessionNamed(namespace, target);
+      const why = session && (await whyHarmless(session, snapshot, transport));
+      return { risk: why === undefined ? STEAL : { tone: 'quiet', text: why } };
+    }
+    case 'take':
+      return taking(action, snapshot, transport);
+    default:
+      return {};
+  }
+}
+
+async function taking(
+  { namespace, target, attempt }: Action,
+  snapshot: Snapshot,
+  transport: Transport,
+): Promise<Outlook> {
+  const view = lockNamed(snapshot, namespace, target);
+  if (!view || attempt === undefined) return { risk: STEAL };
+  const isReadable = !view.unreadableHolders.includes(attempt);
+  const holder = [...view.holders, ...view.probableHolders].find((one) => one.attempt === attempt);
+  if (!holder && isReadable) return { risk: STEAL };
+  const session = holder && snapshot.sessionNamed(namespace, holder.session);
+  const why = await whyHarmless(session, snapshot, transport);
+  const { renewed = null } = session ? snapshot.view(session) : {};
+  return {
+    facts: [
+      ['holder', holder ? `${isReadable ? '' : 'probably '}${nameOfProcess(holder)}` : 'unknown'],
+      ...(renewed === null ? [] : [['renewed', renewed] as const]),
+    ],
+    said: why === undefined ? warnings(holder, session, isReadable) : [],
+    risk: why === undefined ? STEAL : { tone: 'quiet', text: why },
+    first:
+      why === undefined && !isReadable && holder?.pod
+        ? deletePod(namespace, holder.pod)
+        : undefined,
+  };
+}
+
+function warnings(
+  holder: Pick<EntryView, 'pod'> | undefined,
+  session: SessionFacts | undefined,
+  isReadable: boolean,
+): string[] {
+  const soon = durationText(Math.ceil((session?.ttlSeconds ?? 0) / 3));
+  const notices = `The holder is alive. It works on until it notices that it has lost the lock: within ${soon}, or later if it is cut off.`;
+  if (isReadable) return [notices, 'Until then, only the fencing token protects your data.'];
+  const what = holder?.pod ? 'Delete its Pod' : 'End its process';
+  return [`It is alive. ${what} first, and remove the entry when it has ended.`];
+}
+
+export function lockNamed(
+  snapshot: Snapshot,
+  namespace: string,
+  name: string,
+): LockView | undefined {
+  const facts = snapshot.lockNamed(namespace, name);
+  return facts && snapshot.view(facts);
+}
+
+/** Why its process has probably ended. Undefined if it is alive. */
+async function whyHarmless(
+  session: SessionFacts | undefined,
+  snapshot: Snapshot,
+  transport: Transport,
+): Promise<string | undefined> {
+  if (!session)
+    return 'Its session is gone. If its process is alive, two may work at once for up to one TTL.';
+  const { state, renewedAgoSeconds } = snapshot.view(session);
+  if (state === 'blank') {
+    return 'Its session was revoked. If its process is alive, two may work at once for up to one TTL.';
+  }
+  if (state === 'overdue') {
+    const ago = renewedAgoSeconds === null ? '' : `, ${durationText(renewedAgoSeconds)} ago`;
+    return `The holder has stopped renewing${ago}. If it was only frozen, a late write may still come when it wakes up.`;
+  }
+  const { namespace, pod } = session;
+  if (pod === undefined) return undefined;
+  const path = `/api/v1/namespaces/${namespace}/pods/${pod}`;
+  const read = await transport.request({ method: 'GET', path, deadline: DEADLINE_MS });
+  if (isMissing(read)) return `Pod ${pod} is gone.`;
+  const restarted = await restartedOf(transport, [session]);
+  return restarted.has(session.lease)
+    ? `The process has ended: the container in Pod ${pod} was started again.`
+    : undefined;
+}

@@ -1,0 +1,72 @@
+import { unlessThrown } from '../../util/errors.ts';
+import { ticksOf } from '../../protocol/ticks.ts';
+import type { Facts, ScheduleFacts } from '../../inspect/facts.ts';
+import type { Snapshot } from '../../inspect/snapshot.ts';
+import type { Change, DeadlockView, LockView } from '../../inspect/views.ts';
+import { lastingDeadlocks } from '../../admin/doctor/check-stuck.ts';
+import { advice } from '../../admin/output/advice.ts';
+import { actionsOf, endDeadlock } from './actions.ts';
+import type { Page, Subject, SubjectId } from '../shared/messages.ts';
+import { shardOwners, subjectOf } from './rows.ts';
+import { isTerraform, terraformPage } from './terraform.ts';
+import { spansOf } from './timeline.ts';
+
+const NEXT_TICKS = 5;
+
+/** What the page of one subject shows, but for what has to be asked for. */
+export function pageOf(snapshot: Snapshot, subject: Subject, changes: readonly Change[]): Page {
+  const facts = factsOf(snapshot, subject);
+  const view = facts && facts.kind !== 'other' ? snapshot.view(facts) : undefined;
+  const deadlock = view?.kind === 'Lock' ? deadlockOf(snapshot, view) : undefined;
+  const way = deadlock && endDeadlock(deadlock, snapshot);
+  const others = view
+    ? actionsOf(view).filter(({ repair }) => !way || repair !== 'delete-pod')
+    : [];
+  return {
+    subject: view ? subjectOf(view) : subject,
+    view,
+    spans: spansOf(changes, view),
+    advice: view ? advice(view) : [],
+    deadlock,
+    ticks: facts?.kind === 'schedule' ? nextTicks(facts, snapshot.at) : [],
+    shards: subject.kind === 'shards' ? shardOwners(snapshot, subject) : [],
+    actions: [...(way ? [way] : []), ...others],
+    ...(facts && isTerraform(facts) ? terraformPage(facts) : {}),
+  };
+}
+
+/** Undefined if the subject has no Lease, or that is of another kind. */
+export function factsOf(snapshot: Snapshot, subject: SubjectId): Facts | undefined {
+  const { kind, namespace, lease } = subject;
+  const facts = snapshot.facts.find((one) => one.lease === lease && one.namespace === namespace);
+  if (!facts || facts.kind === 'other') return kind === 'terraform' ? facts : undefined;
+  return subjectOf(snapshot.view(facts)).kind === kind ? facts : undefined;
+}
+
+function deadlockOf(
+  snapshot: Snapshot,
+  { namespace, lease, holders, queue }: LockView,
+): DeadlockView | undefined {
+  // The search looks at all locks, which takes long.
+  if (holders.length === 0 || queue.length === 0) return undefined;
+  return lastingDeadlocks(snapshot).find(({ members }) =>
+    members.some(({ holds }) => holds.lease === lease && holds.namespace === namespace),
+  );
+}
+
+function nextTicks({ plan }: ScheduleFacts, at: number): number[] {
+  if (!plan) return [];
+  const ticks: number[] = [];
+  // Somebody may have edited the plan so that it cannot be read.
+  unlessThrown(() => {
+    const all = ticksOf(plan);
+    for (
+      let tick = all.next(at);
+      tick !== undefined && ticks.length < NEXT_TICKS;
+      tick = all.next(tick)
+    ) {
+      ticks.push(tick);
+    }
+  });
+  return ticks;
+}

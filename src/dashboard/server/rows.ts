@@ -1,0 +1,280 @@
+import { candidatesOf } from '../../protocol/candidates.ts';
+import { leaseName } from '../../protocol/lease-name.ts';
+import type { Entry } from '../../protocol/entry.ts';
+import type { Facts, LockFacts } from '../../inspect/facts.ts';
+import type { Snapshot } from '../../inspect/snapshot.ts';
+import type {
+  ElectionView,
+  EntryView,
+  LockServerView,
+  LockView,
+  ScheduleView,
+  SessionView,
+  StateView,
+  View,
+} from '../../inspect/views.ts';
+import { scheduleState } from '../../admin/output/listing.ts';
+import { counted, isGroup } from '../../cli-runtime/output/mode-text.ts';
+import {
+  keyOf,
+  momentOf,
+  nameOfProcess,
+  type Kind,
+  type Row,
+  type ServicePods,
+  type Subject,
+  type SubjectId,
+  type Tone,
+} from '../shared/messages.ts';
+import { isTerraform, terraformRow } from './terraform.ts';
+
+/** A search finds these many waiters of a lock. */
+const MOST_WORDS = 50;
+
+const TONES: Readonly<Record<string, Tone>> = {
+  held: 'good',
+  led: 'good',
+  running: 'good',
+  live: 'good',
+  serving: 'good',
+  free: 'quiet',
+  waits: 'quiet',
+  revoked: 'quiet',
+  unreadable: 'bad',
+  blocked: 'bad',
+  'no leader': 'bad',
+  broken: 'bad',
+  down: 'bad',
+};
+
+/**
+ * What the list shows, without the Leases that belong to another one.
+ *
+ * @param known - keeps rows of locks for the next time, as there may be ten thousand
+ */
+export function rowsOf(
+  snapshot: Snapshot,
+  pods: ReadonlyMap<string, ServicePods> = new Map(),
+  known = new WeakMap<Facts, Row>(),
+): Row[] {
+  const rows: Row[] = [];
+  const shards: LockFacts[] = [];
+  for (const facts of shownFacts(snapshot)) {
+    if (isTerraform(facts)) rows.push(terraformRow(facts));
+    else if (facts.kind !== 'lock') rows.push(rowOf(snapshot.view(facts), pods));
+    else if (shardOf(facts.name)) shards.push(facts);
+    else {
+      const isCalm = areAllLive(facts, snapshot);
+      const row = (isCalm && known.get(facts)) || rowOf(snapshot.view(facts), pods);
+      if (isCalm) known.set(facts, row);
+      rows.push(row);
+    }
+  }
+  const groups = Map.groupBy(shards, ({ namespace, name }) => {
+    return `${namespace}/${shardOf(name)?.group ?? ''}`;
+  });
+  return [...rows, ...[...groups.values()].map((group) => shardsRow(snapshot, group))];
+}
+
+/** If so, the row depends only on the Lease of the lock. */
+function areAllLive({ namespace, holders, queue }: LockFacts, snapshot: Snapshot): boolean {
+  const isLive = (entry: Entry): boolean => {
+    const session = snapshot.sessionOf(namespace, entry);
+    return session !== undefined && session.voided.size === 0 && snapshot.isLive(session);
+  };
+  return holders.every(isLive) && queue.slice(0, MOST_WORDS).every(isLive);
+}
+
+function shownFacts(snapshot: Snapshot): readonly Facts[] {
+  const lists = new Set(
+    snapshot.facts
+      .filter(({ kind }) => kind === 'election')
+      .map(({ namespace, lease }) => `${namespace}/${leaseName(candidatesOf(lease)).lease}`),
+  );
+  return snapshot
+    .withoutParts(snapshot.facts)
+    .filter((one) => one.kind !== 'other' || isTerraform(one))
+    .filter(({ namespace, lease }) => !lists.has(`${namespace}/${lease}`));
+}
+
+const KINDS: Readonly<Record<View['kind'], Kind>> = {
+  Lock: 'lock',
+  Election: 'election',
+  Schedule: 'job',
+  LockServer: 'server',
+  State: 'state',
+  Session: 'process',
+  Other: 'state',
+};
+
+export function subjectOf({ kind, namespace, name, lease }: View): Subject {
+  return { kind: KINDS[kind], namespace, name, lease };
+}
+
+/** Those parts of a row that differ from {@link rowWith}. */
+type Cells = Pick<Row, 'state'> & Partial<Row>;
+
+function rowWith(subject: Subject, cells: Cells): Row {
+  // Most other states pass by themselves, or as soon as somebody wants the lock.
+  const tone = TONES[cells.state] ?? 'warn';
+  return { ...subject, tone, who: '', since: null, waiting: 0, words: '', ...cells };
+}
+
+function rowOf(view: View, pods: ReadonlyMap<string, ServicePods>): Row {
+  const subject = subjectOf(view);
+  return rowWith(subject, cellsOf(view, pods.get(keyOf(subject))?.expected ?? null));
+}
+
+export function lockRow(subject: Subject, view: LockView): Row {
+  return rowWith(subject, lockCells(view));
+}
+
+/** @param expected - how many servers there should be */
+function cellsOf(view: View, expected: number | null): Cells {
+  switch (view.kind) {
+    case 'Lock':
+      return lockCells(view);
+    case 'Election':
+      return electionCells(view);
+    case 'Schedule':
+      return jobCells(view);
+    case 'LockServer':
+      return serverCells(view, expected);
+    case 'Session':
+      return processCells(view);
+    case 'State':
+      return stateCells(view);
+    case 'Other':
+      return { state: view.description, tone: 'quiet' };
+  }
+}
+
+function lockCells(view: LockView): Cells {
+  const { holders, queue, state, waiting = queue.length } = view;
+  const waits = queue.flatMap(({ sessionState, since }) =>
+    sessionState === 'live' ? (momentOf(since) ?? []) : [],
+  );
+  return {
+    state: state === 'unreadable' ? 'blocked' : state,
+    who: whoHolds(view),
+    since: holders.length === 1 ? momentOf(holders[0]?.since) : null,
+    waiting,
+    waitsSince: waits.length === 0 ? undefined : Math.min(...waits),
+    words: wordsOf([...holders, ...queue.slice(0, MOST_WORDS)]),
+  };
+}
+
+/** The process of a single holder, or how many there are. */
+function whoHolds(view: LockView): string {
+  const { permits, holders, mode } = view;
+  if (permits) return `${String(permits.held)} of ${counted(permits.limit, 'permit')}`;
+  const [first, ...others] = holders;
+  if (!first) return '';
+  if (isGroup(view)) return counted(holders.length, 'member');
+  if (mode === 'shared' && others.length > 0) return counted(holders.length, 'reader');
+  return nameOfProcess(first) + (others.length === 0 ? '' : ` and ${String(others.length)} more`);
+}
+
+function electionCells(view: ElectionView): Cells {
+  const { state, leader, candidates, last } = view;
+  return {
+    state: state === 'overdue' ? 'no leader' : state,
+    who: leader ?? '',
+    since: momentOf(view.since),
+    waiting: Math.max(0, candidates.length - (leader === null ? 0 : 1)),
+    words: [...candidates.flatMap((one) => [one.identity, one.pod]), last?.leader].join(' '),
+  };
+}
+
+function jobCells(view: ScheduleView): Cells {
+  const { run, last, pausedSince } = view;
+  const state = scheduleState(view);
+  const hasFailed = last !== null && !['done', 'stopped'].includes(last.outcome);
+  return {
+    state: state === 'idle' ? (hasFailed ? 'failed' : 'waits') : state,
+    who: (run ?? last)?.process ?? '',
+    since: momentOf(state === 'paused' ? pausedSince : (run ?? last)?.began),
+    words: [run?.session, run?.pod, last?.session].join(' '),
+  };
+}
+
+/** Without those that were killed: others remove these. */
+export function livingServers({ servers }: LockServerView): number {
+  return servers.filter(({ sessionState }) => sessionState === 'live').length;
+}
+
+function serverCells(view: LockServerView, expected: number | null): Cells {
+  const living = livingServers(view);
+  return {
+    state: view.state === 'serving' && living === 1 ? 'one server' : view.state,
+    who:
+      expected === null
+        ? counted(living, 'server')
+        : `${String(living)} of ${counted(expected, 'server')}`,
+    words: view.servers.map(({ session, pod, address }) => [session, pod, address]).join(' '),
+  };
+}
+
+function processCells({ state, process, pod, holds, waitsFor, started }: SessionView): Cells {
+  const locks = holds.length === 0 ? 'holds nothing' : `holds ${counted(holds.length, 'lock')}`;
+  return {
+    state: state === 'blank' ? 'revoked' : state,
+    who: waitsFor.length === 0 ? locks : `${locks}, waits for ${String(waitsFor.length)}`,
+    since: momentOf(started),
+    words: [process, pod].join(' '),
+  };
+}
+
+function stateCells({ what, says, changed, queue }: StateView): Cells {
+  return {
+    state: says,
+    tone: says === 'broken' || says === 'unreadable' ? 'bad' : 'quiet',
+    who: what ?? '',
+    since: momentOf(changed),
+    waiting: queue.length,
+    words: wordsOf(queue.slice(0, MOST_WORDS)),
+  };
+}
+
+/** The number in the name of a shard, and the name that its shards have in common. */
+function shardOf(name: string): { group: string; number: number } | undefined {
+  const match = /^(.+)\.shard-(\d+)$/s.exec(name);
+  return match ? { group: match[1] ?? '', number: Number(match[2]) } : undefined;
+}
+
+/** All shards of a group. */
+function shardsRow(snapshot: Snapshot, shards: readonly LockFacts[]): Row {
+  const views = shards.map((facts) => snapshot.view(facts));
+  const [{ namespace, name } = { namespace: '', name: '' }] = views;
+  const { group = '' } = shardOf(name) ?? {};
+  const holders = views.flatMap((view) => view.holders);
+  const owners = new Set(holders.map(nameOfProcess));
+  const processes = owners.size === 1 ? '1 process' : `${String(owners.size)} processes`;
+  return rowWith(
+    { kind: 'shards', namespace, name: group, lease: leaseName(group).lease },
+    {
+      state: views.every(({ state }) => state === 'held') ? 'held' : 'moving',
+      who: `${counted(views.length, 'shard')}, ${processes}`,
+      words: [...owners, ...new Set(holders.map(({ session }) => session))].join(' '),
+    },
+  );
+}
+
+/** Who has which shard: each has its number as its name. */
+export function shardOwners(snapshot: Snapshot, { namespace, lease: group }: SubjectId): Row[] {
+  return snapshot.facts
+    .flatMap((facts): Row[] => {
+      const shard = facts.kind === 'lock' && shardOf(facts.name);
+      if (!shard || facts.namespace !== namespace || leaseName(shard.group).lease !== group)
+        return [];
+      const view = snapshot.view(facts);
+      const { state } = view;
+      return [{ ...lockRow(subjectOf(view), view), name: String(shard.number), state }];
+    })
+    .sort((a, b) => Number(a.name) - Number(b.name));
+}
+
+function wordsOf(entries: readonly EntryView[]): string {
+  const words = entries.flatMap((one) => [one.session, one.process, one.pod, one.attempt]);
+  return [...new Set(words)].filter(Boolean).join(' ');
+}

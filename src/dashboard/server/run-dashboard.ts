@@ -1,0 +1,75 @@
+import { spawn } from 'node:child_process';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { untilOver } from '../../util/abort.ts';
+import type { ClusterFlags } from '../../cli-runtime/connection-options.ts';
+import { sayIfMissing } from '../../admin/commands/elsewhere.ts';
+import { exitCodeOfSignal } from '../../cli-runtime/exit-codes.ts';
+import { openCluster } from '../../cli-runtime/open-cluster.ts';
+import { print } from '../../cli-runtime/output/stdout.ts';
+import { portOf } from '../../cli-runtime/port-of.ts';
+import type { SignalHandling } from '../../cli-runtime/signal-receiver.ts';
+import { say } from '../../cli-runtime/stderr.ts';
+import { serveDashboard } from './serve-dashboard.ts';
+
+export interface DashboardFlags extends ClusterFlags {
+  readonly port?: string;
+  readonly open: boolean;
+  readonly readOnly?: true;
+}
+
+/** `leasehold dashboard`: runs until a signal. */
+export async function runDashboard(
+  flags: DashboardFlags,
+  signals: SignalHandling,
+): Promise<number> {
+  const port = flags.port === undefined ? 0 : portOf('--port', flags.port, 1);
+  const cluster = await untilOver(openCluster(flags), signals.waiting);
+  const { namespace, readOnly: isReadOnly = false } = flags;
+  await using dashboard = await serveDashboard(cluster, { port, namespace, isReadOnly });
+  const { running } = await untilOver(dashboard.open(), signals.waiting);
+  await print(`${dashboard.address}\n`);
+  void sayIfMissing(cluster, namespace);
+  const forget = flags.open ? await openBrowser(dashboard.address) : undefined;
+  try {
+    await untilOver(running, signals.waiting);
+  } catch (error) {
+    if (!signals.received) throw error;
+  } finally {
+    await forget?.();
+  }
+  return exitCodeOfSignal(signals.received ?? 'SIGINT');
+}
+
+const OPENERS: Partial<Record<NodeJS.Platform, readonly [command: string, ...words: string[]]>> = {
+  darwin: ['open'],
+  win32: ['rundll32', 'url.dll,FileProtocolHandler'],
+};
+
+/**
+ * Opens the address in the user's browser. Other users can see the words of a command line, so the browser gets a file that
+ * only this user can read, and that leads to the address.
+ *
+ * @returns removes the file
+ */
+async function openBrowser(address: string): Promise<() => Promise<void>> {
+  const folder = await mkdtemp(join(tmpdir(), 'leasehold-dashboard-'));
+  const file = join(folder, 'open.html');
+  const text = `<!doctype html><title>leasehold</title><meta http-equiv="refresh" content="0;url=${address}">\n`;
+  await writeFile(file, text, { mode: 0o600 });
+  const [command, ...words] = OPENERS[process.platform] ?? ['xdg-open'];
+  const opener = spawn(command, [...words, pathToFileURL(file).href], {
+    stdio: 'ignore',
+    detached: true,
+  });
+  opener.once('error', () => say('no browser was found: open the address yourself'));
+  opener.once('exit', (code, signal) => {
+    if (code === 0) return;
+    const ending = signal ?? `exit code ${String(code)}`;
+    say(`the browser did not open (${command} ended with ${ending}): open the address yourself`);
+  });
+  opener.unref();
+  return () => rm(folder, { recursive: true, force: true });
+}

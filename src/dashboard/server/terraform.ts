@@ -1,0 +1,51 @@
+import { stateNameOf, type TerraformLock } from '../../protocol/terraform-lock.ts';
+import type { Facts, OtherFacts } from '../../inspect/facts.ts';
+import { shellWord } from '../../cli-runtime/output/text.ts';
+import { keyOf, type Page, type Row, type Subject, type Trouble } from '../shared/messages.ts';
+
+/** Runs take minutes, so one that has locked a state for longer has probably died. */
+const LONG_MS = 3_600_000;
+
+type Locked = OtherFacts & { readonly terraform: TerraformLock };
+
+export function isTerraform(facts: Facts): facts is Locked {
+  return facts.kind === 'other' && facts.terraform !== undefined;
+}
+
+function subjectOf({ namespace, lease }: Locked): Subject {
+  return { kind: 'terraform', namespace, name: stateNameOf(lease), lease };
+}
+
+/** `force-unlock` has no flag for the workspace, and otherwise uses the selected one. */
+function commandOf({ program, id, workspace }: TerraformLock): string {
+  const variable = workspace === undefined ? '' : `TF_WORKSPACE=${shellWord(workspace)} `;
+  return `${variable}${program} force-unlock ${shellWord(id)}`;
+}
+
+export function terraformRow(facts: Locked): Row {
+  const { terraform } = facts;
+  const { who = 'unknown', since = null, id } = terraform;
+  const command = commandOf(terraform);
+  return {
+    ...{ ...subjectOf(facts), state: 'locked', tone: 'good', who, since, waiting: 0, command },
+    words: [id, terraform.workspace].join(' '),
+  };
+}
+
+export function terraformPage(facts: Locked): Pick<Page, 'subject' | 'terraform'> {
+  const { terraform } = facts;
+  return { subject: subjectOf(facts), terraform: { ...terraform, command: commandOf(terraform) } };
+}
+
+export function terraformTrouble(facts: Locked, at: number): Trouble | undefined {
+  const { who = 'Somebody', operation, since } = facts.terraform;
+  if (since === undefined || at - since < LONG_MS) return undefined;
+  const subject = subjectOf(facts);
+  const run = operation === undefined ? '' : ` for ${operation}`;
+  const command = commandOf(facts.terraform);
+  return {
+    ...{ ...subject, id: keyOf(subject), tone: 'warn', state: 'state locked', since, affected: '' },
+    sentence: `${who} locked it${run}. If that run has died, it stays locked until somebody unlocks it.`,
+    ...{ remedy: command, command },
+  };
+}

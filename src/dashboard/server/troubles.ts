@@ -1,0 +1,359 @@
+import { comingTroubles } from '../../protocol/job-trouble.ts';
+import { ticksOf } from '../../protocol/ticks.ts';
+import type { Facts, ScheduleFacts } from '../../inspect/facts.ts';
+import { Snapshot } from '../../inspect/snapshot.ts';
+import type {
+  DeadlockView,
+  ElectionView,
+  LockServerView,
+  LockView,
+  ScheduleView,
+  SessionView,
+  View,
+} from '../../inspect/views.ts';
+import { checkLeases } from '../../admin/doctor/check-leases.ts';
+import { checkServerLeases } from '../../admin/doctor/check-lock-servers.ts';
+import { checkStuck, deadlocked, lastingDeadlocks } from '../../admin/doctor/check-stuck.ts';
+import type { Finding } from '../../admin/doctor/finding.ts';
+import { cmd } from '../../cli-runtime/output/command-line.ts';
+import { counted } from '../../cli-runtime/output/mode-text.ts';
+import { listed } from '../../cli-runtime/output/text.ts';
+import { actionOn, deletePod, endDeadlock, removeEntry, waitsSince } from './actions.ts';
+import {
+  keyOf,
+  momentOf,
+  nameOfProcess,
+  type Damage,
+  type ServicePods,
+  type Subject,
+  type Trouble,
+} from '../shared/messages.ts';
+import { livingServers, subjectOf } from './rows.ts';
+import type { Known } from './look-around.ts';
+import { isTerraform, terraformTrouble } from './terraform.ts';
+
+/** A queue that stands still for a minute is shown, with the default ttl of 15 s. */
+const PATIENCE_TTLS = 4;
+/** From here on a living holder counts as hanging. */
+const LONG_SECONDS = 300;
+/** For how long people should know that a leader was replaced as it did not renew. */
+const TOLD_SECONDS = 600;
+const MOST_SKIPPED = 1_000;
+
+/** What needs attention in all of these Leases: the worst first, then the latest. */
+export function troublesIn(snapshot: Snapshot, known: Known): Trouble[] {
+  const deadlocks = lastingDeadlocks(snapshot);
+  const blocked = new Set(deadlocks.flatMap(locksIn));
+  const others = [...Map.groupBy(snapshot.facts, ({ namespace }) => namespace).values()]
+    .filter((facts) => facts.some(({ kind }) => kind !== 'other'))
+    .flatMap((facts) => {
+      const isAll = facts.length === snapshot.facts.length;
+      return troublesInNamespace(isAll ? snapshot : new Snapshot(facts, snapshot.at), known);
+    })
+    .filter((trouble) => !blocked.has(keyOf(trouble)));
+  const terraform = snapshot.facts
+    .filter(isTerraform)
+    .flatMap((facts) => terraformTrouble(facts, snapshot.at) ?? []);
+  return [...deadlocks.map((one) => deadlock(one, snapshot)), ...others, ...terraform].sort(
+    (a, b) => weight(b) - weight(a) || (b.since ?? 0) - (a.since ?? 0),
+  );
+}
+
+function weight({ tone }: Trouble): number {
+  return tone === 'bad' ? 1 : 0;
+}
+
+/** What the checks of `leasehold doctor` find. */
+function troublesInNamespace(snapshot: Snapshot, known: Known): Trouble[] {
+  const { facts } = snapshot;
+  const namespace = facts[0]?.namespace ?? '';
+  const findings = [
+    ...checkLeases(namespace, snapshot),
+    ...checkStuck(namespace, snapshot, false, known.restarted, PATIENCE_TTLS),
+  ].filter(({ level }) => level === 'bad' || level === 'warning');
+  const named = new Map(
+    findings.length === 0 ? [] : facts.map((one) => [`${one.kind} ${one.name}`, one]),
+  );
+  const viewOf = (kind: Facts['kind'], name: unknown): View[] => {
+    const found = typeof name === 'string' ? named.get(`${kind} ${name}`) : undefined;
+    return found ? [snapshot.view(found)] : [];
+  };
+  const troubles = [
+    ...findings.flatMap((finding) => ofFinding(finding, viewOf, known)),
+    ...facts.flatMap((one) => ofFacts(one, snapshot, findings, known)),
+  ];
+  // One line for each subject: the first check says the most.
+  return [...Map.groupBy(troubles, keyOf).values()].flatMap(([first]) => first ?? []);
+}
+
+function ofFinding(
+  finding: Finding,
+  viewOf: (kind: Facts['kind'], name: unknown) => View[],
+  known: Known,
+): Trouble[] {
+  const { check, data = {}, remedy = '' } = finding;
+  if (check === 'sessions') {
+    return (data.silent as string[])
+      .flatMap((name) => viewOf('session', name))
+      .flatMap((view) => (view.kind === 'Session' ? silentProcess(view) : []));
+  }
+  return [
+    ...[data.lock, data.orphaned, data.locks].flat().flatMap((name) => viewOf('lock', name)),
+    ...viewOf('election', data.election),
+  ].flatMap((view) => {
+    if (view.kind === 'Election') return withoutLeader(view, remedy);
+    if (view.kind !== 'Lock') return [];
+    if (check === 'unreadable') return unreadable(view, remedy, known.damage.get(keyOfView(view)));
+    return check === 'locks' ? deserted(view, remedy) : stuckLock(view, finding, remedy);
+  });
+}
+
+/** What the checks tell in other words, or not at all. */
+function ofFacts(
+  facts: Facts,
+  snapshot: Snapshot,
+  findings: readonly Finding[],
+  known: Known,
+): Trouble[] {
+  if (facts.kind === 'schedule') return jobTroubles(facts, snapshot, findings);
+  if (facts.kind === 'election') return replacedLeader(snapshot.view(facts));
+  if (facts.kind !== 'server') return [];
+  const view = snapshot.view(facts);
+  const finding = checkServerLeases(view, facts.namespace);
+  return finding ? [serverTrouble(view, finding, known.pods.get(keyOfView(view)))] : [];
+}
+
+function keyOfView(view: View): string {
+  return keyOf(subjectOf(view));
+}
+
+function about(view: View): Subject & Pick<Trouble, 'id' | 'affected' | 'since'> {
+  return { ...subjectOf(view), id: keyOfView(view), affected: waiters(view), since: null };
+}
+
+/** Those who wait for it, by the names of their processes. */
+function waiters(view: View): string {
+  if (view.kind !== 'Lock' || view.queue.length === 0) return '';
+  const names = [...new Set(view.queue.map(nameOfProcess))];
+  return `Waiting: ${listed(names, 2)}`;
+}
+
+function locksIn({ members }: DeadlockView): string[] {
+  return members.map(({ holds }) => keyOf({ kind: 'lock', ...holds }));
+}
+
+function deadlock(view: DeadlockView, snapshot: Snapshot): Trouble {
+  const { members } = view;
+  const names = members.map(nameOfProcess);
+  const all = [names.slice(0, -1).join(', '), names.at(-1)].join(' and ');
+  const { remedy } = deadlocked(view);
+  const action = endDeadlock(view, snapshot);
+  const every = members.map(({ holds }): Subject => ({ kind: 'lock', ...holds }));
+  // Several processes may share one.
+  const locks = [...new Map(every.map((lock) => [keyOf(lock), lock])).values()];
+  const [{ namespace, name, lease } = { namespace: '', name: '', lease: '' }] = locks;
+  return {
+    ...{ kind: 'lock', namespace, name, lease, locks, remedy },
+    id: `deadlock/${locksIn(view).sort().join()}`,
+    tone: 'bad',
+    state: 'deadlock',
+    since: Math.max(...members.map((member) => waitsSince(member, snapshot))),
+    sentence: `${all} wait for each other.`,
+    affected: '',
+    ...(action && { action }),
+  };
+}
+
+function unreadable(view: LockView, remedy: string, [damage]: readonly Damage[] = []): Trouble {
+  const [attempt] = view.unreadableHolders;
+  const base = { ...about(view), remedy, since: damage?.at ?? null };
+  if (attempt === undefined) {
+    const sentence = 'An entry in its queue cannot be read and is ignored.';
+    return { ...base, tone: 'warn', state: 'damaged', sentence };
+  }
+  const what = damage?.by ? `Its entry was edited by ${damage.by} and` : 'The entry of its holder';
+  const holder = view.probableHolders.find(({ sessionState }) => sessionState === 'live');
+  const lives = holder ? ` ${nameOfProcess(holder)} is alive and probably holds it.` : '';
+  return {
+    ...base,
+    tone: 'bad',
+    state: 'blocked',
+    sentence: `${what} cannot be read. Nobody gets the lock.${lives}`,
+    action: holder?.pod ? deletePod(view.namespace, holder.pod) : removeEntry(view, attempt),
+  };
+}
+
+function stuckLock(view: LockView, { message, data }: Finding, remedy: string): Trouble {
+  const { namespace, name, holders, queue, state } = view;
+  const [holder] = holders;
+  const base = { ...about(view), remedy, since: momentOf(holder?.since), tone: 'warn' as const };
+  const ended = holders.find(({ session }) => session === data?.session);
+  if (ended) {
+    const sentence = `${nameOfProcess(ended)} holds it, but has ended or stopped renewing.`;
+    const action = actionOn('revoke', { namespace, lease: ended.session });
+    return { ...base, state: 'deserted', sentence, action };
+  }
+  if (!holder || state !== 'held') return { ...base, state, sentence: sentenceOf(message) };
+  const { pod } = holder;
+  const who = pod ? `Pod ${pod}` : nameOfProcess(holder);
+  return {
+    ...base,
+    tone: Number(data?.seconds) >= LONG_SECONDS ? 'bad' : 'warn',
+    state: 'held long',
+    sentence: `Held by ${who}, which is alive. ${String(queue.length)} ${queue.length === 1 ? 'waits' : 'wait'}.`,
+    action: pod ? deletePod(namespace, pod, { lock: name }) : actionOn('ask', view),
+  };
+}
+
+function deserted(view: LockView, remedy: string): Trouble {
+  const next =
+    view.queue.length === 0
+      ? 'The next process that wants the lock gets it after one TTL.'
+      : 'The first waiter gets the lock after one TTL.';
+  const sentence = `The session of its holder was deleted. ${next}`;
+  const since = momentOf(view.holders[0]?.since);
+  return { ...about(view), since, tone: 'warn', state: 'deserted', sentence, remedy };
+}
+
+/** Only a process that holds something is in anybody's way. */
+function silentProcess(view: SessionView): Trouble[] {
+  const { holds, lease, namespace, renewed } = view;
+  if (holds.length === 0) return [];
+  return [
+    {
+      ...about(view),
+      since: momentOf(renewed),
+      tone: 'warn',
+      state: 'overdue',
+      sentence: 'It stopped renewing: its process has died or is cut off.',
+      affected: `Holds: ${listed(holds, 2)}`,
+      remedy: cmd`leasehold revoke ${lease} -n ${namespace}`,
+      action: actionOn('revoke', view),
+    },
+  ];
+}
+
+function withoutLeader(view: ElectionView, remedy: string): Trouble {
+  return {
+    ...about(view),
+    since: momentOf(view.renewed),
+    tone: 'bad',
+    state: 'no leader',
+    sentence: `${view.leader ?? 'The leader'} stopped renewing, and no candidate takes over.`,
+    remedy,
+  };
+}
+
+function replacedLeader(view: ElectionView): Trouble[] {
+  const { state, last, leader, since } = view;
+  const isRecent = (last?.endedAgoSeconds ?? Infinity) <= TOLD_SECONDS;
+  if (state !== 'led' || last?.reason !== 'silent' || !isRecent) return [];
+  return [
+    {
+      ...about(view),
+      since: momentOf(since),
+      tone: 'warn',
+      state: 'taken over',
+      sentence: `${leader ?? 'Another one'} leads. ${last.leader} stopped renewing.`,
+      remedy: `If ${last.leader} still works as the leader, restart it.`,
+    },
+  ];
+}
+
+function jobTroubles(
+  facts: ScheduleFacts,
+  snapshot: Snapshot,
+  findings: readonly Finding[],
+): Trouble[] {
+  const view = snapshot.view(facts);
+  if (view.unreadable !== null) {
+    const remedy = cmd`leasehold describe ${view.name} -n ${view.namespace}`;
+    const sentence = sentenceOf(view.unreadable);
+    return [{ ...about(view), tone: 'bad', state: 'blocked', sentence, remedy }];
+  }
+  const remedies = findings.filter(({ data }) => data?.schedule === facts.name);
+  return comingTroubles(facts)
+    .filter(({ from }) => snapshot.at > from)
+    .map(({ kind, since }, index) => {
+      const base = { ...about(view), since, remedy: remedies[index]?.remedy ?? '' };
+      if (kind === 'paused') return { ...base, ...paused(view, facts, snapshot.at) };
+      return { ...base, ...(kind === 'late' ? late(view) : failing(view)) };
+    });
+}
+
+type Words = Pick<Trouble, 'tone' | 'state' | 'sentence' | 'action'> & { affected?: string };
+
+function paused(view: ScheduleView, facts: ScheduleFacts, at: number): Words {
+  const by = view.pausedBy === null ? '' : ` by ${view.pausedBy}`;
+  const reason = view.pausedReason === null ? '' : `: ‘${view.pausedReason}’`;
+  const skipped = skippedTicks(facts, at);
+  return {
+    tone: 'warn',
+    state: 'paused',
+    sentence: `Paused${by}${reason}.`,
+    affected: `${skipped === MOST_SKIPPED ? 'over ' : ''}${counted(skipped, 'run')} skipped`,
+    action: actionOn('resume', view),
+  };
+}
+
+function skippedTicks({ plan, pausing }: ScheduleFacts, at: number): number {
+  if (!plan || pausing?.since === undefined) return 0;
+  if (plan.every !== undefined) {
+    const skipped = Math.floor(at / plan.every) - Math.floor(pausing.since / plan.every);
+    return Math.min(MOST_SKIPPED, skipped);
+  }
+  const ticks = ticksOf(plan);
+  let count = 0;
+  let tick = ticks.next(pausing.since);
+  while (tick !== undefined && tick <= at && count < MOST_SKIPPED) {
+    count += 1;
+    tick = ticks.next(tick);
+  }
+  return count;
+}
+
+function late({ last }: ScheduleView): Words {
+  const by = last ? ` ${last.process} ran it last.` : '';
+  return { tone: 'bad', state: 'late', sentence: `It is due, but no process starts it.${by}` };
+}
+
+function failing(view: ScheduleView): Words {
+  const message = view.last?.message ? `: ${view.last.message}` : '';
+  const sentence = `Its last run failed${message}. It is not retried.`;
+  return { tone: 'bad', state: 'failed', sentence, action: actionOn('trigger', view) };
+}
+
+function serverTrouble(
+  view: LockServerView,
+  { message, level, remedy = '' }: Finding,
+  { expected = null, ended = null, stuck = null }: Partial<ServicePods> = {},
+): Trouble {
+  const living = livingServers(view);
+  const base = { ...about(view), tone: level === 'bad' ? 'bad' : 'warn', remedy } as const;
+  const why = stuck
+    ? ` Pod ${stuck.pod} does not start: ${stuck.why}.`
+    : ended
+      ? ` The last one ended in Pod ${ended.pod}: ${ended.why}.`
+      : '';
+  if (living === 0) {
+    const affected = 'all that use its locks';
+    return { ...base, state: 'down', sentence: sentenceOf(message) + why, affected };
+  }
+  const all = Math.max(living, expected ?? view.servers.length);
+  const run =
+    all === 1
+      ? 'A single server runs'
+      : `${String(living)} of ${String(all)} servers ${living === 1 ? 'runs' : 'run'}`;
+  const missing = view.partsWithoutServer.length;
+  if (missing > 0) {
+    const sentence = `${run}. Locks in ${String(missing)} of ${String(view.parts)} parts wait until the others take over, within seconds.`;
+    return { ...base, state: 'partial', sentence: sentence + why };
+  }
+  const pod = view.servers[0]?.pod;
+  const sentence = `${run}${pod ? `, in Pod ${pod}` : ''}. If it ends, locks wait for the next one.`;
+  return { ...base, state: 'one server', sentence: sentence + why };
+}
+
+function sentenceOf(message: string): string {
+  return `${message.charAt(0).toUpperCase()}${message.slice(1)}.`;
+}

@@ -1,0 +1,162 @@
+import { createHash } from 'node:crypto';
+import { readFile } from 'node:fs/promises';
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { join } from 'node:path';
+import { builtins } from '../../util/builtins.ts';
+import { textOf } from '../../util/errors.ts';
+import { bodyOf, listen } from '../../cli-runtime/http.ts';
+import { Gate, isLinkFromOtherSite } from './gate.ts';
+import type { Message } from '../shared/messages.ts';
+
+/** A page that does not read has to connect again, and then gets everything anew. */
+const MOST_UNREAD_BYTES = 50_000_000;
+
+const HTML = 'text/html; charset=utf-8';
+
+/** The files of the page. Nothing else is read. */
+const FILES: Readonly<Record<string, readonly [file: string, type: string]>> = {
+  '/': ['index.html', HTML],
+  '/page.js': ['page.js', 'text/javascript; charset=utf-8'],
+  '/page.css': ['page.css', 'text/css; charset=utf-8'],
+  '/icon.svg': ['icon.svg', 'image/svg+xml'],
+};
+
+/** The query makes this a new request: with only another fragment, the browser would stay on the document. */
+const ENTER = "location.replace('/?enter' + location.hash)";
+
+/** Contains nothing secret. It makes the browser request the page from our own origin, and so with the cookie. */
+const ENTRANCE = `<!doctype html><title>leasehold</title><link rel="icon" href="data:,"><script>${ENTER}</script><noscript>This page needs JavaScript.</noscript>\n`;
+const ENTRANCE_POLICY = `default-src 'none'; img-src data:; script-src 'sha256-${createHash('sha256').update(ENTER).digest('base64')}'; frame-ancestors 'none'`;
+
+const NEEDS_KEY = forbiddenPage(
+  'This browser has not opened the dashboard since it was started. Open the whole address that the dashboard printed in its terminal, including <code>?key=…</code>. Through a tunnel, change only the port. After that, links to its pages work.',
+);
+/** Another site can read this page by DNS rebinding, so it does not say what runs here. */
+const NEEDS_LOOPBACK = forbiddenPage(
+  'This server accepts only the host names <code>localhost</code>, <code>127.0.0.1</code> and <code>[::1]</code>. From another machine, forward its port, for example with <code>ssh -L</code>.',
+);
+
+function forbiddenPage(html: string): string {
+  return `<!doctype html><html lang="en"><meta name="color-scheme" content="light dark"><title>403 Forbidden</title><h1>403 Forbidden</h1><p>${html}</p>\n`;
+}
+
+export interface Call {
+  readonly method: string;
+  readonly path: string;
+  readonly body: unknown;
+}
+
+export interface Handlers {
+  /** Answers with JSON. Undefined if there is nothing at this path. */
+  answer(call: Call): Promise<unknown>;
+  /** Sends messages until the returned function is called. */
+  stream(send: (message: Message) => void): () => void;
+}
+
+/**
+ * Serves the page on localhost, behind a secret.
+ *
+ * @throws the error of `listen`
+ */
+export async function startWebServer(
+  port: number,
+  folder: string,
+  handlers: Handlers,
+): Promise<{ readonly address: string; readonly close: () => Promise<void> }> {
+  const server = builtins.http.createServer();
+  const gate = new Gate(await listen(server, port, '127.0.0.1'));
+  server.on('request', (request, response) => {
+    const { url = '/', method, headers } = request;
+    response.setHeaders(SAFE_HEADERS);
+    const { pathname = '', searchParams } = URL.parse(url, 'http://localhost') ?? {};
+    const isOurs = searchParams !== undefined && gate.isOurs(headers);
+    const isStart = isOurs && pathname === '/';
+    if (isStart && gate.knows(searchParams.get('key'))) {
+      response.setHeader('set-cookie', gate.cookie(headers));
+      sendEntrance(response);
+    } else if (isOurs && gate.admits(headers)) {
+      respond(request, response, pathname, folder, handlers).catch((error: unknown) => {
+        if (response.headersSent) response.destroy();
+        else sendJson(response, 400, { error: textOf(error) });
+      });
+    } else if (isStart && method === 'GET' && isLinkFromOtherSite(headers)) {
+      sendEntrance(response);
+    } else if (headers.accept?.includes('text/html')) {
+      send(response, 403, HTML, isOurs ? NEEDS_KEY : NEEDS_LOOPBACK);
+    } else {
+      response.writeHead(403).end();
+    }
+  });
+  const close = async (): Promise<void> => {
+    const closed = new Promise((resolve) => server.close(resolve));
+    server.closeAllConnections();
+    await closed;
+  };
+  return { address: gate.address, close };
+}
+
+async function respond(
+  request: IncomingMessage,
+  response: ServerResponse,
+  path: string,
+  folder: string,
+  handlers: Handlers,
+): Promise<void> {
+  const { method = '' } = request;
+  const [file, type = ''] = (method === 'GET' && FILES[path]) || [];
+  if (file !== undefined) {
+    send(response, 200, type, await readFile(join(folder, file)));
+    return;
+  }
+  if (method === 'GET' && path === '/news') {
+    response.writeHead(200, { 'content-type': 'text/event-stream' });
+    const stop = handlers.stream((message) => {
+      response.write(`data: ${JSON.stringify(message)}\n\n`);
+      if (response.writableLength > MOST_UNREAD_BYTES) response.destroy();
+    });
+    response.once('close', stop);
+    return;
+  }
+  const text = method === 'POST' ? await bodyOf(request) : 'null';
+  if (text === undefined) throw new Error('the request is too long');
+  const answer = await handlers.answer({ method, path, body: JSON.parse(text) as unknown });
+  if (answer === undefined) sendJson(response, 404, { error: 'there is no such page' });
+  else sendJson(response, 200, answer);
+}
+
+function sendEntrance(response: ServerResponse): void {
+  response.setHeader('content-security-policy', ENTRANCE_POLICY);
+  send(response, 200, HTML, ENTRANCE);
+}
+
+function sendJson(response: ServerResponse, status: number, answer: unknown): void {
+  send(response, status, 'application/json', JSON.stringify(answer));
+}
+
+function send(response: ServerResponse, status: number, type: string, body: string | Buffer): void {
+  response.statusCode = status;
+  response.setHeader('content-type', type);
+  response.end(body);
+}
+
+/** Nothing of a stranger runs or is loaded, even if it got into the page. */
+const CONTENT_POLICY = [
+  "default-src 'none'",
+  "script-src 'self'",
+  "style-src 'self'",
+  "img-src 'self'",
+  "connect-src 'self'",
+  "base-uri 'none'",
+  "form-action 'none'",
+  "frame-ancestors 'none'",
+  "require-trusted-types-for 'script'",
+].join('; ');
+
+const SAFE_HEADERS = new Map([
+  ['content-security-policy', CONTENT_POLICY],
+  ['cross-origin-opener-policy', 'same-origin'],
+  ['cross-origin-resource-policy', 'same-origin'],
+  ['referrer-policy', 'no-referrer'],
+  ['x-content-type-options', 'nosniff'],
+  ['cache-control', 'no-store'],
+]);

@@ -1,0 +1,23 @@
+import { cmd } from '../../cli-runtime/output/command-line.ts';
+import type { Action } from './messages.ts';
+
+/** The command that does the same. */
+export function commandOf(action: Action, values: Readonly<Record<string, string>> = {}): string {
+  const { repair, target, namespace, attempt } = action;
+  const which = attempt === undefined ? [] : ['--attempt', attempt];
+  const reason = values.reason ? ['--reason', values.reason] : [];
+  switch (repair) {
+    case 'ask':
+      return cmd`leasehold release ${target} --ask ${reason} -n ${namespace}`;
+    case 'take':
+      return cmd`leasehold release ${target} --force ${which} -n ${namespace}`;
+    case 'resize':
+      return cmd`leasehold resize ${target} --permits ${values.permits ?? '1'} -n ${namespace}`;
+    case 'pause':
+      return cmd`leasehold pause ${target} ${reason} -n ${namespace}`;
+    case 'delete-pod':
+      return cmd`kubectl delete pod ${target} -n ${namespace}`;
+    default:
+      return cmd`leasehold ${repair} ${target} -n ${namespace}`;
+  }
+}

@@ -1,0 +1,344 @@
+import { signal } from '@preact/signals';
+import type { ComponentChildren } from 'preact';
+import { useEffect, useRef, useState } from 'preact/hooks';
+import { textOf } from '../../util/errors.ts';
+import { commandOf } from '../shared/command.ts';
+import {
+  keyOf,
+  momentOf,
+  nameOfProcess,
+  type Action,
+  type ActionChoice,
+  type Choice,
+  type Outcome,
+  type Page,
+  type Question,
+  type Repair,
+  type Watch,
+} from '../shared/messages.ts';
+import { listed, printable } from '../../cli-runtime/output/text.ts';
+import { useAnswer } from './hooks.ts';
+import { Age, Command, Facts, Moment, State } from './parts.tsx';
+import { request, requestAbout } from './requests.ts';
+import { isLive, now, target } from './store.ts';
+import { withClockTimes } from './times.ts';
+
+/** What the dialog is about. Undefined while none is open. */
+const asked = signal<Action | undefined>(undefined);
+
+/** Opens the dialog. Disabled while the page is out of date, and for users who lack the role, with its name. */
+export function ActionButton({
+  action,
+  isMain = false,
+}: {
+  action: ActionChoice;
+  isMain?: boolean;
+}) {
+  const { label, forbidden } = action;
+  return (
+    <span class="choice">
+      <button
+        type="button"
+        class={isMain ? 'main' : ''}
+        disabled={forbidden !== undefined || !isLive.value}
+        onClick={() => (asked.value = action)}
+      >
+        {printable(label)}
+      </button>
+      {forbidden !== undefined && <small>{forbidden}</small>}
+    </span>
+  );
+}
+
+interface Field {
+  readonly name: 'reason' | 'permits';
+  readonly label: string;
+  /** Whether the question depends on it, so that it has to be known before. */
+  readonly isFirst?: true;
+}
+
+/** What a person can say. */
+const FIELDS: Partial<Record<Repair, Field>> = {
+  ask: { name: 'reason', label: 'Reason, for the holder (optional)' },
+  pause: { name: 'reason', label: 'Reason, for others on call (optional)' },
+  resize: { name: 'permits', label: 'Permits from now on', isFirst: true },
+};
+
+/** Facts that are times of the API server. */
+const MOMENTS: ReadonlySet<string> = new Set(['began', 'since', 'renewed']);
+
+type Values = Readonly<Record<string, string>>;
+
+export function Dialog() {
+  const action = asked.value;
+  return action ? <Asking key={JSON.stringify(action)} first={action} /> : null;
+}
+
+function Asking({ first }: { first: Action }) {
+  const box = useRef<HTMLDialogElement>(null);
+  const [action, setAction] = useState(first);
+  const [values, setValues] = useState<Values>({});
+  const { question, outcome, isBusy, look, confirm } = useRepair(action);
+  const field = FIELDS[action.repair];
+  const isBefore = field?.isFirst === true && !question;
+  useEffect(() => box.current?.showModal(), []);
+  useEffect(() => {
+    if (!field?.isFirst) look({});
+  }, [action]);
+
+  const id = question?.id;
+  const isRisky = question?.risk?.tone === 'bad';
+  const label = action.choices ? 'Delete this Pod' : action.label;
+  return (
+    <dialog ref={box} aria-labelledby="asking" onClose={() => (asked.value = undefined)}>
+      <h2 id="asking">
+        {first.label} <small>{printable(action.target)}</small>
+      </h2>
+      <p class="scope">
+        In <b>{target.value.context}</b> as {target.value.user} · namespace {action.namespace}
+      </p>
+      <form
+        id="asked"
+        onSubmit={(event) => {
+          event.preventDefault();
+          if (isBusy || outcome) return;
+          if (isBefore) look(values);
+          else if (id !== undefined) confirm(id, values);
+        }}
+      >
+        {!outcome && action.choices && action.choices.length > 1 && (
+          <Choices
+            all={action.choices}
+            chosen={action.target}
+            isBusy={isBusy && question !== undefined}
+            choose={({ target: pod, lock, waitsFor }) =>
+              setAction({ ...action, target: pod, lock, waitsFor })
+            }
+          />
+        )}
+        {field && !outcome && (
+          <label>
+            {field.label}
+            <input
+              value={values[field.name] ?? ''}
+              onInput={({ currentTarget }) => setValues({ [field.name]: currentTarget.value })}
+              {...(field.name === 'permits'
+                ? { inputMode: 'numeric', pattern: '[0-9]+', required: true }
+                : { maxLength: 256 })}
+              disabled={isBusy && question !== undefined}
+              readOnly={!isBefore && field.isFirst}
+              autocomplete="off"
+              autofocus
+            />
+          </label>
+        )}
+        {outcome ? (
+          <Ended outcome={outcome} />
+        ) : (
+          question && <Shown question={question} command={commandOf(action, values)} />
+        )}
+      </form>
+      {isBusy && (
+        <p role="status" class="busy">
+          {!question
+            ? 'Looking at what is there now …'
+            : action.repair === 'ask'
+              ? 'Asked. Waiting for an answer …'
+              : 'Waiting for the result …'}
+        </p>
+      )}
+      <footer>
+        <button type="button" onClick={() => box.current?.close()}>
+          {outcome ? 'Close' : 'Cancel'}
+        </button>
+        {question?.first && !outcome && <ActionButton action={question.first} isMain />}
+        {!outcome && (isBefore || id !== undefined) && (
+          <button
+            type="submit"
+            form="asked"
+            class={question?.first ? '' : isRisky ? 'main risky' : 'main'}
+            disabled={isBusy}
+          >
+            {isBefore ? 'Continue' : label}
+          </button>
+        )}
+      </footer>
+    </dialog>
+  );
+}
+
+/** The question of a repair, and its result. A question that nobody will answer is declined. */
+function useRepair(action: Action) {
+  const [question, setQuestion] = useState<Question>();
+  const [outcome, setOutcome] = useState<Outcome>();
+  const [isBusy, setBusy] = useState(false);
+  const open = useRef<string>(undefined);
+  const turn = useRef(0);
+  const decline = (id: string | undefined): void => {
+    if (id !== undefined) void request(['repairs', id], { isYes: false }).catch(() => undefined);
+  };
+  const during = async (work: (isCurrent: () => boolean) => Promise<void>): Promise<void> => {
+    const mine = turn.current;
+    const isCurrent = (): boolean => turn.current === mine;
+    setBusy(true);
+    await work(isCurrent).catch((error: unknown) => {
+      if (isCurrent()) setOutcome({ isDone: false, said: [textOf(error)] });
+    });
+    if (isCurrent()) setBusy(false);
+  };
+  useEffect(
+    () => () => {
+      turn.current += 1;
+      decline(open.current);
+      open.current = undefined;
+      setQuestion(undefined);
+    },
+    [action],
+  );
+  return {
+    question,
+    outcome,
+    isBusy,
+    look: (values: Values): void =>
+      void during(async (isCurrent) => {
+        const next = await request<Question>(['repairs'], { action, values });
+        if (!isCurrent()) {
+          decline(next.id);
+          return;
+        }
+        open.current = next.id;
+        if (next.id === undefined) setOutcome({ isDone: false, said: next.said });
+        setQuestion(next);
+      }),
+    confirm: (id: string, values: Values): void =>
+      void during(async (isCurrent) => {
+        open.current = undefined;
+        const next = await request<Outcome>(['repairs', id], { isYes: true, values });
+        if (isCurrent()) setOutcome(next);
+      }),
+  };
+}
+
+/** Processes that wait for each other: one of them has to go. */
+function Choices({
+  all,
+  chosen,
+  isBusy,
+  choose,
+}: {
+  all: readonly Choice[];
+  chosen: string;
+  isBusy: boolean;
+  choose: (choice: Choice) => void;
+}) {
+  const [first, second] = all;
+  const isShortest =
+    first !== undefined && second !== undefined && first.since > second.since + 1_000;
+  return (
+    <fieldset disabled={isBusy}>
+      <legend>If one of them ends, the others go on:</legend>
+      {all.map((choice, index) => (
+        <label key={choice.target}>
+          <input
+            type="radio"
+            name="target"
+            checked={choice.target === chosen}
+            onChange={() => choose(choice)}
+          />
+          <span>
+            {printable(choice.target)}
+            <small>
+              holds {printable(choice.lock)}, and has waited for <Age since={choice.since} />
+              {index === 0 && isShortest && ', the shortest time: it probably loses the least work'}
+            </small>
+          </span>
+        </label>
+      ))}
+    </fieldset>
+  );
+}
+
+/** With times of the viewer. */
+function readable(name: string, text: string): ComponentChildren {
+  if (name === 'state') return withClockTimes(text, now.value);
+  const at = MOMENTS.has(name) ? momentOf(text) : null;
+  return at === null ? text : <Moment at={at} />;
+}
+
+function Shown({ question, command }: { question: Question; command: string }) {
+  const { id, facts, said, risk } = question;
+  return (
+    <>
+      {risk && (
+        <p>
+          <State tone={risk.tone}>{risk.text}</State>
+        </p>
+      )}
+      <Facts facts={facts.map(([name, text]) => [name, readable(name, text)])} />
+      <Said texts={said} />
+      {id !== undefined && (
+        <details class="same">
+          <summary>The same in a terminal</summary>
+          <Command text={command} />
+        </details>
+      )}
+    </>
+  );
+}
+
+function Ended({ outcome: { isDone, said, watch } }: { outcome: Outcome }) {
+  if (watch) return <Watched watch={watch} />;
+  return (
+    <div role="status">
+      <p>
+        <State tone={isDone ? 'good' : 'warn'}>{isDone ? 'Done' : 'Not done'}</State>
+      </p>
+      <Said texts={said} />
+    </div>
+  );
+}
+
+const LOOK_EVERY_MS = 1_000;
+const MOST_NAMES = 5;
+
+/** Looks at the lock until these holders have released it. */
+function Watched({ watch: { lock, attempts, text, next } }: { watch: Watch }) {
+  const read = (): Promise<Page> => requestAbout<Page>('pages', lock);
+  const page = useAnswer(keyOf(lock), read, LOOK_EVERY_MS);
+  const view = page?.view?.kind === 'Lock' ? page.view : undefined;
+  const holders = view?.holders ?? [];
+  const isKept =
+    !page ||
+    view?.state === 'unreadable' ||
+    holders.some(({ attempt }) => attempts.includes(attempt));
+  const names = [...new Set(holders.map(nameOfProcess))];
+  const has = names.length === 1 ? 'has' : 'have';
+  const name = `lock ${printable(page?.subject.name ?? lock.lease)}`;
+  return (
+    <>
+      <p role="status">
+        {isKept ? (
+          <State tone="warn">{text}</State>
+        ) : (
+          <State tone="good">
+            {names.length === 0
+              ? `${name} was released.`
+              : `${listed(names, MOST_NAMES)} ${has} ${name} now.`}
+          </State>
+        )}
+      </p>
+      {isKept && <p class="calm">This dialog shows when that changes.</p>}
+      {isKept && next.length > 0 && (
+        <p class="actions">
+          {next.map((action, index) => (
+            <ActionButton key={JSON.stringify(action)} action={action} isMain={index === 0} />
+          ))}
+        </p>
+      )}
+    </>
+  );
+}
+
+function Said({ texts }: { texts: readonly string[] }) {
+  return texts.map((text) => <p key={text}>{printable(text)}</p>);
+}

@@ -1,0 +1,85 @@
+import { useEffect, useRef } from 'preact/hooks';
+import { printable } from '../../cli-runtime/output/text.ts';
+import { clock, connection, link, query, route, setting, target } from './store.ts';
+import { clockText } from './times.ts';
+
+const AFTER_LOGIN =
+  'After you log in, the page recovers within 5 minutes, or at once if you restart the dashboard.';
+
+export function Header() {
+  const field = useRef<HTMLInputElement>(null);
+  useEffect(() => {
+    const press = (event: KeyboardEvent): void => {
+      const isTyping = event.target instanceof HTMLInputElement;
+      if (event.key !== '/' || isTyping || event.ctrlKey || event.metaKey) return;
+      event.preventDefault();
+      field.current?.focus();
+    };
+    addEventListener('keydown', press);
+    return () => removeEventListener('keydown', press);
+  }, []);
+  const { cluster = '', server = '', namespace = null } = setting.value ?? {};
+  const { context, user } = target.value;
+  return (
+    <header>
+      <a class="brand" href="#/">
+        <img src="/icon.svg" alt="" width="20" height="20" />
+        leasehold
+      </a>
+      {setting.value && (
+        <span class="scope" title={`${cluster}: ${server}`}>
+          <b>{context}</b> as {user} ·{' '}
+          {namespace === null ? 'all namespaces' : `namespace ${namespace}`}
+        </span>
+      )}
+      <input
+        ref={field}
+        type="search"
+        value={query.value}
+        aria-label="Search"
+        placeholder="Search: a lock, a Pod, or a line of a log"
+        spellcheck={false}
+        onInput={({ currentTarget }) => {
+          query.value = currentTarget.value;
+          if (route.value) location.hash = '#/';
+        }}
+        onKeyDown={({ key, currentTarget }) => {
+          if (key !== 'Escape') return;
+          query.value = '';
+          currentTarget.blur();
+        }}
+      />
+      <Connection />
+    </header>
+  );
+}
+
+function Connection() {
+  const { state, since, why } = connection.value;
+  const time = state === 'live' || state === 'waiting' ? '' : clockText(since, clock.value);
+  const reason = printable(`${why.charAt(0).toUpperCase()}${why.slice(1)}.`);
+  const [tone, word, more] = {
+    waiting: ['quiet', 'Connecting', ''],
+    live: ['good', 'Live', ''],
+    blind: link.value.needsLogin
+      ? ['warn', 'Log in again', `${reason} ${AFTER_LOGIN}`]
+      : ['warn', `Unknown since ${time}`, reason],
+    lost: [
+      'warn',
+      `Unknown since ${time}`,
+      'The program that shows this page does not answer. If it has ended, start it again.',
+    ],
+  }[state] as [string, string, string];
+  return (
+    <>
+      <span class={`state ${tone} connection`} role="status">
+        {word}
+      </span>
+      {more !== '' && (
+        <p class="outage">
+          <b>This page is out of date: it shows the state at {time}.</b> {more}
+        </p>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,231 @@
+import { computed, signal } from '@preact/signals';
+import { useEffect, useRef, useState } from 'preact/hooks';
+import { keyOf, KINDS, type Found, type Kind, type Row } from '../shared/messages.ts';
+import { printable } from '../../cli-runtime/output/text.ts';
+import { useAnswer, useOver, useSteadyPlace } from './hooks.ts';
+import { Age, Copy, State } from './parts.tsx';
+import { request } from './requests.ts';
+import { hashOf } from './route.ts';
+import {
+  countsOf,
+  matcherOf,
+  steady,
+  visible,
+  withRows,
+  wordsIn,
+  type Rows,
+} from './shown-rows.ts';
+import { query, rows, setting, troubleOf } from './store.ts';
+import { numberText } from './times.ts';
+
+const SEARCH_SERVERS_EVERY_MS = 2_000;
+const TYPING_MS = 250;
+const MOST_NAMES = 10;
+const NOTHING: Found = { rows: [], problems: [] };
+
+/** Locks in lock servers that the search finds. */
+const served = signal(NOTHING);
+const hasServers = computed(() => [...rows.value.values()].some(({ kind }) => kind === 'server'));
+/** All that can be listed: what is in Leases, and what the search finds elsewhere. */
+const all = computed((): Rows => {
+  const found = served.value.rows;
+  return found.length === 0 ? rows.value : withRows(rows.value, found);
+});
+
+/** Asks the lock servers for what somebody searches, as long as that is shown. */
+function useServed(): void {
+  const wanted = hasServers.value ? query.value.trim() : '';
+  const find = (): Promise<Found> => {
+    const names = new Set([wanted, ...wordsIn(wanted)].filter(Boolean));
+    return request<Found>(['found', ...[...names].slice(0, MOST_NAMES)]);
+  };
+  const found = useAnswer(wanted, find, SEARCH_SERVERS_EVERY_MS, TYPING_MS) ?? NOTHING;
+  useEffect(() => {
+    served.value = found;
+  }, [found]);
+}
+
+const chosen = signal<Kind | undefined>(undefined);
+const isSearch = computed(() => query.value.trim() !== '');
+const matching = computed(() => {
+  const matches = matcherOf(query.value);
+  return [...all.value.values()].filter((row) => (isSearch.value || !row.isPast) && matches(row));
+});
+const counts = computed(() => countsOf(matching.value));
+const kinds = computed(() => countsOf([...rows.value.values()].filter(({ isPast }) => !isPast)));
+
+/** Processes have rows of their own only if somebody looks for them. */
+const found = computed(() => {
+  const isWanted = ({ kind }: Row): boolean =>
+    chosen.value === undefined ? isSearch.value || kind !== 'process' : kind === chosen.value;
+  return matching.value.filter(isWanted);
+});
+
+/** Pixels, as in the style sheet. */
+const NARROW = matchMedia('(max-width: 700px)');
+const heightOf = (): number => (NARROW.matches ? 60 : 40);
+
+export function List() {
+  useServed();
+  const { isOver, over } = useOver();
+  const count = Object.values(counts.value).reduce((sum, one) => sum + one, 0);
+  const processes = isSearch.value ? 0 : (counts.value.process ?? 0);
+  const isShown = (kind: Kind): boolean =>
+    kind in kinds.value || kind in counts.value || kind === chosen.value;
+  return (
+    <section aria-label="Everything" class="steady" {...over}>
+      <nav class="kinds" aria-label="Kinds">
+        <Choice kind={undefined} title="All" count={count - processes} />
+        {(Object.keys(KINDS) as Kind[]).filter(isShown).map((kind) => (
+          <Choice key={kind} kind={kind} title={KINDS[kind][1]} count={counts.value[kind] ?? 0} />
+        ))}
+      </nav>
+      <Table isNear={isOver} />
+    </section>
+  );
+}
+
+function Choice({ kind, title, count }: { kind: Kind | undefined; title: string; count: number }) {
+  return (
+    <button
+      type="button"
+      class="plain"
+      aria-pressed={chosen.value === kind}
+      onClick={() => (chosen.value = kind)}
+    >
+      {title} <span class="count">{numberText(count)}</span>
+    </button>
+  );
+}
+
+/** Draws only the rows that can be seen. They keep their places while the pointer is over them. */
+function Table({ isNear }: { isNear: boolean }) {
+  const list = useRef<HTMLDivElement>(null);
+  const held = useRef<{ readonly choice: string; readonly rows: readonly Row[] }>(null);
+  const { isOver, over } = useOver();
+  const [, redraw] = useState(0);
+  useEffect(() => {
+    let planned = 0;
+    const plan = (): void => {
+      cancelAnimationFrame(planned);
+      planned = requestAnimationFrame(() => redraw((count) => count + 1));
+    };
+    addEventListener('scroll', plan, { passive: true });
+    addEventListener('resize', plan);
+    plan();
+    return () => {
+      removeEventListener('scroll', plan);
+      removeEventListener('resize', plan);
+    };
+  }, []);
+
+  const choice = `${chosen.value ?? ''} ${query.value}`;
+  const last = held.current?.choice === choice ? held.current.rows : [];
+  const isHeld = isOver && last.length > 0;
+  const order = isHeld ? last : found.value;
+  held.current = { choice, rows: order };
+  useSteadyPlace(isNear && order.length > 0, () => list.current);
+  const height = heightOf();
+  const above = -(list.current?.getBoundingClientRect().top ?? 0);
+  const { from, to } = visible(order.length, height, above, innerHeight);
+  const seen = order.slice(from, to);
+  const shown = isHeld ? steady(seen, all.value) : seen;
+  return (
+    <div {...over}>
+      {order.length === 0 ? (
+        <Nothing />
+      ) : (
+        <div role="table" aria-label="All" aria-rowcount={order.length + 1}>
+          <div role="row" aria-rowindex={1} class="head">
+            {['State', 'Name', 'Kind', 'Who', 'For', 'Queue'].map((title) => (
+              <span key={title} role="columnheader">
+                {title}
+              </span>
+            ))}
+          </div>
+          <div
+            ref={list}
+            role="rowgroup"
+            class="rows"
+            style={{ height: `${String(order.length * height)}px` }}
+            onKeyDown={move}
+          >
+            {shown.map((row, index) => (
+              <Line key={keyOf(row)} row={row} index={from + index} top={(from + index) * height} />
+            ))}
+          </div>
+        </div>
+      )}
+    </div>
+  );
+}
+
+function Nothing() {
+  const kind = chosen.value && KINDS[chosen.value][1];
+  if (!isSearch.value) {
+    if (kind) return <p class="calm">{kind}: none.</p>;
+    const { namespace, isNamespaceMissing } = setting.value ?? {};
+    return (
+      <p class="calm">
+        No lock, election or job is in use.
+        {/* Most users may not read namespaces, so a mistyped name is not always detected. */}
+        {namespace &&
+          !isNamespaceMissing &&
+          ` If you expected some, check the name of namespace ${namespace}.`}
+      </p>
+    );
+  }
+  if (kind && matching.value.length > 0) return <p class="calm">{kind}: no match.</p>;
+  return (
+    <p class="calm">
+      No match{setting.value?.namespace ? ` in namespace ${setting.value.namespace}` : ''}. If this
+      is a Pod, it has ended or uses no lock. The search finds what is in use, and locks that were
+      used since the dashboard started.
+      {hasServers.value && ' The search finds locks of lock servers by their whole names.'}
+      {served.value.problems.map((problem) => (
+        <small key={problem}> {printable(problem)}.</small>
+      ))}
+    </p>
+  );
+}
+
+/** The arrow keys go from row to row. */
+function move(event: KeyboardEvent): void {
+  const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
+  const row = (event.target as HTMLElement).closest<HTMLElement>('[aria-rowindex]');
+  if (step === undefined || !row) return;
+  const next = Number(row.ariaRowIndex) + step;
+  const link = row.parentElement?.querySelector<HTMLElement>(`[aria-rowindex="${String(next)}"] a`);
+  if (!link) return;
+  event.preventDefault();
+  link.focus({ preventScroll: true });
+  link.scrollIntoView({ block: 'nearest' });
+}
+
+function Line({ row, index, top }: { row: Row; index: number; top: number }) {
+  const { name, kind, namespace, who, since, waiting, command } = row;
+  const { state, tone } = troubleOf.value.get(keyOf(row)) ?? row;
+  return (
+    <div role="row" aria-rowindex={index + 2} style={{ top: `${String(top)}px` }}>
+      <span role="cell" class="is">
+        <State tone={tone}>{state}</State>
+      </span>
+      <span role="cell" class="name">
+        <a href={hashOf(row)}>{printable(name)}</a>
+      </span>
+      <span role="cell" class="where">
+        {KINDS[kind][0]} in {namespace}
+      </span>
+      <span role="cell" class="who">
+        {printable(who)}
+        {command !== undefined && <Copy text={command} label="Copy command" />}
+      </span>
+      <span role="cell" class="age">
+        <Age since={since} />
+      </span>
+      <span role="cell" class="waiting">
+        {waiting > 0 && `${String(waiting)} ${waiting === 1 ? 'waits' : 'wait'}`}
+      </span>
+    </div>
+  );
+}

@@ -1,0 +1,116 @@
+import { momentOf, nameOfProcess } from '../shared/messages.ts';
+import { cmd } from '../../cli-runtime/output/command-line.ts';
+import { counted, metadataText } from '../../cli-runtime/output/mode-text.ts';
+import { durationText, printable } from '../../cli-runtime/output/text.ts';
+import type { EntryView, HolderView, LockView, WaiterView } from '../../inspect/views.ts';
+import { Age, Command, Facts, Moment, nodeOf, Section, State } from './parts.tsx';
+import { hashOf } from './route.ts';
+
+const MOST_HOLDERS = 20;
+const MOST_WAITERS = 100;
+
+export function LockPart({ view }: { view: LockView }) {
+  const { holders, queue, permits, probableHolders } = view;
+  // A lock server tells only of the first ones.
+  const { holding = holders.length, waiting = queue.length } = view;
+  return (
+    <>
+      <Section title={holding > 1 ? `${String(holding)} holders` : 'Holder'}>
+        {permits && (
+          <p>
+            {permits.held} of {permits.limit} permits are in use
+            {permits.resized && `; its programs state ${String(permits.stated)}`}.
+          </p>
+        )}
+        {holders.slice(0, MOST_HOLDERS).map((holder) => (
+          <Holder key={holder.attempt} holder={holder} lock={view} />
+        ))}
+        {holding > MOST_HOLDERS && <p>And {holding - MOST_HOLDERS} more.</p>}
+        {probableHolders.map((holder) => (
+          <Facts
+            key={holder.attempt}
+            facts={[
+              ['probably', nameOfProcess(holder)],
+              ['node', nodeOf(holder.pod)],
+              [
+                'process',
+                holder.sessionState === 'live' ? 'renews, so it lives' : holder.sessionState,
+              ],
+            ]}
+          />
+        ))}
+        {holders.length + probableHolders.length === 0 && <p class="calm">Nobody holds it.</p>}
+      </Section>
+      <Section title={waiting === 0 ? 'Queue' : `Queue of ${String(waiting)}`}>
+        {queue.length === 0 ? (
+          <p class="calm">Nobody waits.</p>
+        ) : (
+          <ol class="log queue">
+            {queue.slice(0, MOST_WAITERS).map((waiter) => (
+              <Waiter key={waiter.attempt} waiter={waiter} lock={view} />
+            ))}
+          </ol>
+        )}
+        {waiting > MOST_WAITERS && <p>And {waiting - MOST_WAITERS} more.</p>}
+      </Section>
+    </>
+  );
+}
+
+function Holder({ holder, lock }: { holder: HolderView; lock: LockView }) {
+  const { pod, fence, since, releaseRequested, permits, mode, ttlSeconds } = holder;
+  const ttl = lock.server === undefined ? durationText(ttlSeconds) : 'some seconds';
+  const reader = mode === 'shared' ? 'reader' : null;
+  return (
+    <Facts
+      facts={[
+        [pod === null ? 'process' : 'Pod', <Process entry={holder} lock={lock} />],
+        ['node', nodeOf(pod)],
+        ['log', pod && <Command text={cmd`kubectl logs ${pod} -n ${lock.namespace}`} />],
+        ['since', <Moment at={momentOf(since)} />],
+        [
+          'until',
+          holder.sessionState === 'live'
+            ? `it is released, or ${ttl} after its process has died`
+            : 'a waiter takes it over',
+        ],
+        ['fence', fence],
+        ['holds as', permits === null ? reader : counted(permits, 'permit')],
+        ['asked to release', releaseRequested === '' ? 'yes' : releaseRequested],
+        ['metadata', holder.metadata === null ? 'none' : <code>{metadataText(holder)}</code>],
+      ]}
+    />
+  );
+}
+
+function Process({ entry, lock: { namespace } }: { entry: EntryView; lock: LockView }) {
+  const { session, sessionState, silentSeconds } = entry;
+  const isSilent = sessionState === 'live' && silentSeconds !== null;
+  return (
+    <>
+      <a href={hashOf({ kind: 'process', namespace, lease: session })}>
+        {printable(nameOfProcess(entry))}
+      </a>{' '}
+      <State tone={sessionState !== 'live' ? 'bad' : isSilent ? 'warn' : 'good'}>
+        {sessionState !== 'live' ? sessionState : isSilent ? 'silent' : 'alive'}
+      </State>
+    </>
+  );
+}
+
+function Waiter({ waiter, lock }: { waiter: WaiterView; lock: LockView }) {
+  const { permits, mode, since } = waiter;
+  return (
+    <li>
+      <Age since={momentOf(since)} />
+      <span>
+        <Process entry={waiter} lock={lock} />
+        <small>
+          {permits !== null && `${counted(permits, 'permit')} `}
+          {mode === 'shared' && 'reader '}
+          {metadataText(waiter)}
+        </small>
+      </span>
+    </li>
+  );
+}

@@ -1,0 +1,49 @@
+import { effect } from '@preact/signals';
+import { render } from 'preact';
+import { keyOf } from '../shared/messages.ts';
+import { Attention } from './attention.tsx';
+import { Dialog } from './dialog.tsx';
+import { Header } from './header.tsx';
+import { List } from './list.tsx';
+import { PanelPart } from './panel-part.tsx';
+import { isLive, isRead, listen, route, shownName, target } from './store.ts';
+import { SubjectPage } from './subject-page.tsx';
+
+function App() {
+  const shown = route.value;
+  const isOld = isRead.value && !isLive.value;
+  return (
+    <>
+      <Header />
+      <main class={isOld ? 'old' : ''}>
+        {shown ? (
+          <SubjectPage key={keyOf(shown)} shown={shown} />
+        ) : (
+          <>
+            <PanelPart />
+            {isRead.value ? (
+              <>
+                <Attention />
+                <List />
+              </>
+            ) : (
+              <p class="calm">Reading the Leases …</p>
+            )}
+          </>
+        )}
+      </main>
+      <Dialog />
+    </>
+  );
+}
+
+// The entrance adds a query, which does not belong in links that people share.
+if (location.search !== '') history.replaceState(null, '', `/${location.hash}`);
+effect(() => {
+  const { context, user } = target.value;
+  const parts = [shownName.value, context && `${context} as ${user}`, 'leasehold'];
+  document.title = parts.filter(Boolean).join(' · ');
+});
+// The first answer is on its way while the page is drawn.
+listen();
+render(<App />, document.body);

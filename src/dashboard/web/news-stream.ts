@@ -1,0 +1,59 @@
+import type { Message } from '../shared/messages.ts';
+
+/** Of the Web Lock and of the channel. Both are scoped to the origin. */
+const NAME = 'news';
+
+/** `joined`: a window needs the whole state. `failed`: the stream has broken. */
+type Broadcast = { readonly data: string } | 'joined' | 'failed';
+
+interface Listener {
+  received(message: Message): void;
+  failed(): void;
+}
+
+/**
+ * Receives the messages of the program until the signal aborts. A browser opens only six connections to one host, so all
+ * windows share one stream: the window that holds a Web Lock reads it, and broadcasts each message.
+ */
+export function subscribe(listener: Listener, signal: AbortSignal): void {
+  const channel = new BroadcastChannel(NAME);
+  let source: EventSource | undefined;
+  let isSynced = false;
+  const deliver = (broadcast: Exclude<Broadcast, 'joined'>): void => {
+    if (broadcast === 'failed') {
+      listener.failed();
+      return;
+    }
+    const message = JSON.parse(broadcast.data) as Message;
+    isSynced ||= message.news?.isAll === true;
+    // Changes mean nothing without the state that they refer to.
+    if (isSynced || !message.news) listener.received(message);
+  };
+  const publish = (broadcast: Exclude<Broadcast, 'joined'>): void => {
+    channel.postMessage(broadcast);
+    deliver(broadcast);
+  };
+  /** A new stream begins with the whole state. */
+  const connect = (): void => {
+    source?.close();
+    source = new EventSource('/news');
+    source.onmessage = ({ data }: MessageEvent<string>) => publish({ data });
+    source.onerror = () => publish('failed');
+  };
+  const lead = async (): Promise<void> => {
+    if (signal.aborted) return;
+    connect();
+    await new Promise((resolve) => signal.addEventListener('abort', resolve));
+  };
+  channel.onmessage = ({ data }: MessageEvent<Broadcast>) => {
+    if (data !== 'joined') deliver(data);
+    else if (source) connect();
+  };
+  signal.addEventListener('abort', () => {
+    source?.close();
+    channel.close();
+  });
+  channel.postMessage('joined' satisfies Broadcast);
+  // The request rejects if the signal aborts before this window gets the lock.
+  navigator.locks.request(NAME, { signal }, lead).catch(() => undefined);
+}

@@ -1,0 +1,87 @@
+import type { Card, Group, Happening } from '../shared/messages.ts';
+import { printable } from '../../cli-runtime/output/text.ts';
+import { Age, State } from './parts.tsx';
+import { request } from './requests.ts';
+import { connection, panel } from './store.ts';
+
+export function PanelPart() {
+  if (!panel.value) return null;
+  const { title, text, hint, groups, happened } = panel.value;
+  return (
+    <section class="panel" aria-labelledby="panel">
+      <div class="intro">
+        <h1 id="panel">{title}</h1>
+        <p>{text}</p>
+        <p class="hint" role="status">
+          {hint}
+        </p>
+      </div>
+      {groups.map((group) => (
+        <Cards key={group.title} group={group} />
+      ))}
+      <Latest happened={happened} />
+    </section>
+  );
+}
+
+function Cards({ group: { title, text, cards } }: { group: Group }) {
+  return (
+    <div class="group">
+      <h2>{title}</h2>
+      {text !== '' && <small>{text}</small>}
+      <ul class="cards">
+        {cards.map((card, place) => (
+          // A card that replaces another one takes its place.
+          <OneCard key={place} card={card} />
+        ))}
+      </ul>
+    </div>
+  );
+}
+
+function OneCard({ card: { name, tone, state, figure, text, buttons } }: { card: Card }) {
+  const isLive = connection.value.state === 'live';
+  return (
+    <li class={`card ${tone}`}>
+      <b>{printable(name)}</b>
+      {state !== '' && <State tone={tone}>{state}</State>}
+      {figure !== '' && <span class="figure">{figure}</span>}
+      <small>{text}</small>
+      {buttons.length > 0 && (
+        <span class="buttons">
+          {buttons.map(({ label, act, isDisabled }, place) => (
+            <button
+              key={place}
+              type="button"
+              aria-label={`${label} ${name}`}
+              disabled={isDisabled || !isLive}
+              // If it fails, the header tells that the program does not answer.
+              onClick={() => void request(['panel'], act).catch(() => undefined)}
+            >
+              {label}
+            </button>
+          ))}
+        </span>
+      )}
+    </li>
+  );
+}
+
+function Latest({ happened }: { happened: readonly Happening[] }) {
+  return (
+    <div class="group latest">
+      <h2>Just now</h2>
+      {happened.length === 0 && <p class="calm">Nothing yet.</p>}
+      <ol>
+        {happened.map(({ at, tone, text }) => (
+          <li key={`${String(at)} ${text}`}>
+            <Age since={at} />
+            <span class={`state ${tone}`}>
+              <span>{printable(text)}</span>
+            </span>
+          </li>
+        ))}
+      </ol>
+    </div>
+  );
+}

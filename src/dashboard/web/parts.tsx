@@ -1,0 +1,128 @@
+import type { ComponentChildren } from 'preact';
+import { useState } from 'preact/hooks';
+import type { Tone } from '../shared/messages.ts';
+import { printable } from '../../cli-runtime/output/text.ts';
+import { around, now } from './store.ts';
+import { clockText, spanText } from './times.ts';
+
+/** A state has a colour, and always a word. */
+export function State({ tone, children }: { tone: Tone; children: string }) {
+  return <span class={`state ${tone}`}>{printable(children)}</span>;
+}
+
+/** How long ago, counting on. */
+export function Age({ since }: { since: number | null }) {
+  if (since === null) return null;
+  // There may be many, and few are asked for their time of day.
+  const tell = ({ currentTarget }: { currentTarget: HTMLElement }): void => {
+    currentTarget.title = clockText(since, now.value);
+  };
+  return <time onPointerEnter={tell}>{spanText(since, now.value)}</time>;
+}
+
+/**
+ * A moment as a time of day, and how long ago or until then.
+ *
+ * @param isComing - whether it may be in the future. Otherwise the clock that wrote it is ahead
+ */
+export function Moment({ at, isComing = false }: { at: number | null; isComing?: boolean }) {
+  if (at === null) return <>unknown</>;
+  const span = spanText(at, now.value);
+  const isPast = at <= now.value || !isComing;
+  const isNow = isPast && at > now.value - 1_000;
+  return (
+    <time>
+      {clockText(at, now.value)}{' '}
+      <small>{isNow ? 'just now' : isPast ? `${span} ago` : `in ${span}`}</small>
+    </time>
+  );
+}
+
+export function nodeOf(pod: string | null | undefined): string | undefined {
+  return around.value?.nodes[pod ?? ''];
+}
+
+export function Copy({ text, label = 'Copy' }: { text: string; label?: string }) {
+  const [isCopied, setCopied] = useState(false);
+  const copy = (): void => {
+    void navigator.clipboard.writeText(text).then(() => {
+      setCopied(true);
+      setTimeout(() => setCopied(false), 2_000);
+    });
+  };
+  return (
+    <button type="button" class="plain" onClick={copy} title={text} aria-label={`Copy: ${text}`}>
+      {isCopied ? 'Copied' : label}
+    </button>
+  );
+}
+
+export function Command({ text }: { text: string }) {
+  return (
+    <span class="command">
+      <code>{text}</code>
+      <Copy text={text} />
+    </span>
+  );
+}
+
+export function Section({ title, children }: { title: string; children: ComponentChildren }) {
+  return (
+    <section>
+      <h2>{title}</h2>
+      {children}
+    </section>
+  );
+}
+
+/** Names and values. Those without a value are left out. */
+export function Facts({
+  facts,
+}: {
+  facts: readonly (readonly [name: string, value: ComponentChildren])[];
+}) {
+  return (
+    <dl>
+      {facts
+        .filter(
+          ([, value]) => value !== null && value !== undefined && value !== '' && value !== false,
+        )
+        .map(([name, value]) => (
+          <div key={name}>
+            <dt>{name}</dt>
+            <dd>{typeof value === 'string' ? printable(value) : value}</dd>
+          </div>
+        ))}
+    </dl>
+  );
+}
+
+export interface Line {
+  readonly key: string;
+  readonly cells: readonly ComponentChildren[];
+}
+
+export function Table({ titles, lines }: { titles?: readonly string[]; lines: readonly Line[] }) {
+  return (
+    <table>
+      {titles && (
+        <thead>
+          <tr>
+            {titles.map((title) => (
+              <th key={title}>{title}</th>
+            ))}
+          </tr>
+        </thead>
+      )}
+      <tbody>
+        {lines.map(({ key, cells }) => (
+          <tr key={key}>
+            {cells.map((cell, column) => (
+              <td key={column}>{cell}</td>
+            ))}
+          </tr>
+        ))}
+      </tbody>
+    </table>
+  );
+}

@@ -1,0 +1,19 @@
+import type { SubjectId } from '../shared/messages.ts';
+
+/** Asks the program that serves this page, and nobody else. A request with a body may change something. */
+export async function request<Answer>(path: readonly string[], body?: unknown): Promise<Answer> {
+  const response = await fetch(
+    `/${path.map(encodeURIComponent).join('/')}`,
+    body === undefined ? {} : { method: 'POST', body: JSON.stringify(body) },
+  );
+  const result = (await response.json()) as Answer & { readonly error?: string };
+  if (!response.ok) throw new Error(result.error ?? response.statusText);
+  return result;
+}
+
+export function requestAbout<Answer>(
+  what: 'pages' | 'surroundings' | 'inside',
+  { kind, namespace, lease }: SubjectId,
+): Promise<Answer> {
+  return request<Answer>([what, kind, namespace, lease]);
+}

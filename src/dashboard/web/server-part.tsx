@@ -1,0 +1,104 @@
+import { nameOfProcess, type Inside, type ServicePods } from '../shared/messages.ts';
+import { printable } from '../../cli-runtime/output/text.ts';
+import type { LockServerView } from '../../inspect/views.ts';
+import { useAnswer } from './hooks.ts';
+import { Age, Facts, Moment, nodeOf, Section, State, Table } from './parts.tsx';
+import { requestAbout } from './requests.ts';
+import { hashOf } from './route.ts';
+import { numberText } from './times.ts';
+
+const EVERY_MS = 5_000;
+
+export function ServerPart({
+  view,
+  pods,
+}: {
+  view: LockServerView;
+  pods: ServicePods | undefined;
+}) {
+  const { servers, parts, partsWithoutServer } = view;
+  const { expected = null, ended = null, stuck = null } = pods ?? {};
+  const living = servers.filter(({ sessionState }) => sessionState === 'live').length;
+  const served = parts - partsWithoutServer.length;
+  return (
+    <>
+      <Section title="Servers">
+        <Facts
+          facts={[
+            ['running', expected === null ? null : `${String(living)} of ${String(expected)}`],
+            ['does not start', stuck && `${stuck.pod}: ${stuck.why}`],
+            [
+              'last one ended',
+              ended && (
+                <>
+                  {printable(`${ended.pod}: ${ended.why}`)}, <Moment at={ended.at} />
+                </>
+              ),
+            ],
+            ['parts served', `${String(served)} of ${String(parts)}`],
+          ]}
+        />
+        <Table
+          titles={['Pod', 'State', 'Parts', 'Node', 'Address']}
+          lines={servers.map((server) => ({
+            key: server.session,
+            cells: [
+              printable(nameOfProcess(server)),
+              <State tone={server.sessionState === 'live' ? 'good' : 'bad'}>
+                {server.sessionState}
+              </State>,
+              server.parts,
+              nodeOf(server.pod),
+              server.address,
+            ],
+          }))}
+        />
+      </Section>
+      {living > 0 && <Locks view={view} />}
+    </>
+  );
+}
+
+/** The first locks. The servers are asked for them as long as this is shown. */
+function Locks({ view: { namespace, lease, name, parts } }: { view: LockServerView }) {
+  const server = { kind: 'server', namespace, lease } as const;
+  const inside = useAnswer(hashOf(server), () => requestAbout<Inside>('inside', server), EVERY_MS);
+  if (!inside) return <p class="calm">Asking the servers for their locks …</p>;
+  const { rows, total, recovering, problem } = inside;
+  return (
+    <Section title={`Locks: ${numberText(total)}`}>
+      {problem !== undefined && <p class="calm">They cannot be asked: {printable(problem)}.</p>}
+      {recovering && (
+        <p class="trouble">
+          {recovering.parts} of {parts} parts recover from the crash of a server. Free locks whose
+          last holder has not come back wait
+          {recovering.until !== null && (
+            <>
+              {' '}
+              until <Moment at={recovering.until} isComing /> at the latest
+            </>
+          )}
+          .
+        </p>
+      )}
+      <Table
+        lines={rows.map((row) => ({
+          key: row.lease,
+          cells: [
+            <State tone={row.tone}>{row.state}</State>,
+            <a href={hashOf(row)}>{printable(row.name)}</a>,
+            printable(row.who),
+            <Age since={row.since} />,
+            row.waiting > 0 && `${String(row.waiting)} wait`,
+          ],
+        }))}
+      />
+      {rows.length < total && (
+        <p class="calm">
+          These are the first {rows.length}. The search finds each one by its whole name, such as{' '}
+          {printable(rows[0]?.name ?? name)}.
+        </p>
+      )}
+    </Section>
+  );
+}

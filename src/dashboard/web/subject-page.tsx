@@ -1,0 +1,267 @@
+import { useEffect, useRef, useState } from 'preact/hooks';
+import {
+  KINDS,
+  keyOf,
+  momentOf,
+  nameOfProcess,
+  type ActionChoice,
+  type Damage,
+  type Page,
+  type Repair,
+  type SubjectId,
+  type Surroundings,
+  type Trouble,
+} from '../shared/messages.ts';
+import { listed, printable } from '../../cli-runtime/output/text.ts';
+import type { DeadlockView, EventView, HolderView } from '../../inspect/views.ts';
+import { ActionButton } from './dialog.tsx';
+import { useAnswer } from './hooks.ts';
+import { Command, Facts, Moment, Section, State } from './parts.tsx';
+import { requestAbout } from './requests.ts';
+import { around, now, revision, rows, setting, shownName, troubles } from './store.ts';
+import { Timeline } from './timeline.tsx';
+import { clockText } from './times.ts';
+import { ViewOf } from './views.tsx';
+
+const ASK_SERVER_MS = 2_000;
+const MOST_NAMES = 5;
+
+export function SubjectPage({ shown }: { shown: SubjectId }) {
+  const [read, setPage] = useState<Page>();
+  const readPage = (): Promise<Page> => requestAbout<Page>('pages', shown);
+  const told = troubles.value.find((one) => keyOf(one) === keyOf(shown));
+  // Its sentence also changes when a process ends, which the Lease of the lock does not tell.
+  useOne(readPage, setPage, `${String(revision.value)} ${told?.sentence ?? ''}`);
+  // Lock servers tell of no changes.
+  const served = useAnswer(shown.kind === 'served' ? keyOf(shown) : '', readPage, ASK_SERVER_MS);
+  const page = served ?? read;
+  const holders = page?.spans.filter(({ until }) => until === null).map(({ who }) => who) ?? [];
+  const unreadable = page?.view?.kind === 'Lock' ? page.view.unreadableHolders : [];
+  const look = (): Promise<Surroundings> => requestAbout<Surroundings>('surroundings', shown);
+  useOne(look, (next) => (around.value = next), [...holders, ...unreadable].join());
+  useEffect(() => () => (around.value = undefined), []);
+  const row = rows.value.get(keyOf(shown));
+  const name = row?.name ?? page?.subject.name ?? shown.lease;
+  const heading = useRef<HTMLHeadingElement>(null);
+  const isRead = page !== undefined;
+  const next = useNextHolders(page);
+  useEffect(() => {
+    // So that a screen reader begins here.
+    heading.current?.focus({ preventScroll: true });
+    shownName.value = printable(name);
+    return () => {
+      shownName.value = undefined;
+    };
+  }, [isRead, name]);
+  if (!page) return <p class="calm">Reading …</p>;
+
+  const trouble = told && !isOver(told, page) ? told : undefined;
+  const deadlocked = page.deadlock && ({ state: 'deadlock', tone: 'bad' } as const);
+  const { state = 'free', tone = 'quiet' } = trouble ?? deadlocked ?? row ?? page.served?.row ?? {};
+  const { kind, namespace, lease } = page.subject;
+  const { events = [], damage = [] } = around.value ?? {};
+  return (
+    <article>
+      <a href="#/">← All</a>
+      <div class="title">
+        <h1 ref={heading} tabIndex={-1}>
+          {printable(name)}
+        </h1>
+        <State tone={tone}>{state}</State>
+      </div>
+      <p class="sub">
+        {KINDS[kind][0]} in namespace {namespace}
+        {kind === 'served'
+          ? `, lock server ${decodeURIComponent(lease.split('/')[0] ?? '')}`
+          : lease !== name && kind !== 'shards' && `, Lease ${lease}`}
+      </p>
+      <Situation trouble={trouble} next={next} />
+      <Actions page={page} trouble={trouble} />
+      {page.deadlock && <Deadlock deadlock={page.deadlock} />}
+      {damage.length > 0 && <Damages damage={damage} />}
+      <ViewOf page={page} />
+      {(kind === 'lock' || kind === 'election') && <Timeline spans={page.spans} />}
+      {page.advice.length > 0 && (
+        <Section title="In a terminal">
+          {page.advice.map((one) =>
+            typeof one === 'string' ? (
+              <p key={one}>{one}</p>
+            ) : (
+              <p key={one.command}>
+                <Command text={one.command} />
+              </p>
+            ),
+          )}
+        </Section>
+      )}
+      <Events events={events} />
+    </article>
+  );
+}
+
+/** Asks whenever `about` changes. An answer that comes after the next question does not count. */
+function useOne<Answer>(
+  question: () => Promise<Answer>,
+  take: (answer: Answer) => void,
+  about: unknown,
+): void {
+  useEffect(() => {
+    let isCurrent = true;
+    question().then(
+      (answer) => isCurrent && take(answer),
+      // The header tells that the program does not answer.
+      () => undefined,
+    );
+    return () => {
+      isCurrent = false;
+    };
+  }, [about]);
+}
+
+/** What is wrong, or who has taken over since the page was opened. */
+function Situation({
+  trouble,
+  next,
+}: {
+  trouble: Trouble | undefined;
+  next: readonly HolderView[];
+}) {
+  if (next.length > 0 && (!trouble || trouble.tone === 'good')) {
+    const names = [...new Set(next.map(nameOfProcess))];
+    return (
+      <p class="trouble" role="status">
+        <b>The holder has changed.</b> {printable(listed(names, MOST_NAMES))}{' '}
+        {names.length === 1 ? 'has' : 'have'} it now.
+      </p>
+    );
+  }
+  if (!trouble) return null;
+  const { sentence, action, command, remedy } = trouble;
+  return (
+    <p class="trouble">
+      {printable(sentence)}
+      {!action && !command && remedy !== '' && <small>What to do: {printable(remedy)}</small>}
+    </p>
+  );
+}
+
+/** Those who hold the lock, if nobody who held it when the page was opened still does. */
+function useNextHolders(page: Page | undefined): readonly HolderView[] {
+  const first = useRef<readonly string[]>(undefined);
+  if (!page) return [];
+  const holders = page.view?.kind === 'Lock' ? page.view.holders : [];
+  first.current ??= holders.map(({ attempt }) => attempt);
+  const before = first.current;
+  return before.length === 0 || holders.some(({ attempt }) => before.includes(attempt))
+    ? []
+    : holders;
+}
+
+/** The page of a lock hears sooner than the list of troubles that its holder has changed. */
+function isOver({ kind, tone, action }: Trouble, { view, actions }: Page): boolean {
+  if (kind !== 'lock' || tone === 'good') return false;
+  const isGone = action?.repair === 'delete-pod' && actions.length > 0;
+  return !view || (isGone && !actions.some(({ target }) => target === action.target));
+}
+
+/** Nobody needs these as long as all is well. */
+const HARSH: readonly Repair[] = ['delete-pod', 'take', 'revoke'];
+
+function Actions({ page, trouble }: { page: Page; trouble: Trouble | undefined }) {
+  if (page.actions.length === 0 || setting.value?.isReadOnly !== false) return null;
+  const main = trouble?.action ?? page.actions.find(({ choices }) => choices);
+  const isWell = !main && (!trouble || trouble.tone === 'good');
+  const others = page.actions.filter(
+    ({ repair, target, attempt }) =>
+      repair !== main?.repair || target !== main.target || attempt !== main.attempt,
+  );
+  const isLast = (action: ActionChoice): boolean =>
+    action.isLast === true || (isWell && HARSH.includes(action.repair));
+  const last = others.filter(isLast);
+  return (
+    <div class="actions">
+      {main && <ActionButton action={main} isMain />}
+      {others
+        .filter((action) => !isLast(action))
+        .map((action) => (
+          <ActionButton key={JSON.stringify(action)} action={action} />
+        ))}
+      {last.length > 0 && (
+        <details>
+          <summary>More</summary>
+          {last.map((action) => (
+            <ActionButton key={JSON.stringify(action)} action={action} />
+          ))}
+        </details>
+      )}
+    </div>
+  );
+}
+
+/** Processes in a circle: each waits for a lock that the next one holds, and the last one for that of the first. */
+function Deadlock({ deadlock: { members } }: { deadlock: DeadlockView }) {
+  const last = members.length - 1;
+  return (
+    <Section title="They wait for each other">
+      <ol class="circle">
+        {members.map((member, index) => (
+          <li key={member.session + member.holds.lease}>
+            <div class="box">
+              <b>{printable(nameOfProcess(member))}</b>
+              <small>holds {printable(member.holds.name)}</small>
+            </div>
+            <span class="arrow">
+              waits for <b>{printable(member.waitsFor.name)}</b>
+              {index === last && members[0] && (
+                <small>held by {printable(nameOfProcess(members[0]))}</small>
+              )}
+            </span>
+          </li>
+        ))}
+      </ol>
+    </Section>
+  );
+}
+
+/** What the operator and others have written about it: also from before this page was opened. */
+function Events({ events }: { events: readonly EventView[] | null }) {
+  if (events?.length === 0) return null;
+  return (
+    <Section title="Events of the cluster">
+      {events === null ? (
+        <p class="calm">They cannot be read: that needs the role leasehold-viewer.</p>
+      ) : (
+        <ol class="log">
+          {events.toReversed().map(({ time, reason, message, count }) => (
+            <li key={`${time ?? ''} ${reason} ${message}`}>
+              <time>{clockText(momentOf(time) ?? 0, now.value)}</time>
+              <span>
+                <b>{printable(reason)}</b> {printable(message)}
+                {count > 1 && <small>, {count} times</small>}
+              </span>
+            </li>
+          ))}
+        </ol>
+      )}
+    </Section>
+  );
+}
+
+function Damages({ damage }: { damage: readonly Damage[] }) {
+  return (
+    <Section title="The entry that cannot be read">
+      {damage.map(({ attempt, text, by, at }) => (
+        <div key={attempt}>
+          <Facts
+            facts={[
+              ['attempt', attempt],
+              ['edited by', by ?? 'unknown'],
+              ['edited at', <Moment at={at} />],
+            ]}
+          />
+          <pre>{printable(text) || '(empty)'}</pre>
+        </div>
+      ))}
+    </Section>
+  );
+}

@@ -1,0 +1,65 @@
+import type { Span } from '../shared/messages.ts';
+import { durationText, printable } from '../../cli-runtime/output/text.ts';
+import { Section, State } from './parts.tsx';
+import { now } from './store.ts';
+import { clockText, placed, spanText } from './times.ts';
+
+const MOST_LINES = 50;
+
+/** Who had it when: a strip to see at a glance, and the same in words. */
+export function Timeline({ spans }: { spans: readonly Span[] }) {
+  if (spans.length === 0) {
+    return (
+      <Section title="Timeline">
+        <p class="calm">Nobody has had it since this program was started.</p>
+      </Section>
+    );
+  }
+  return (
+    <Section title="Timeline">
+      <Strip spans={spans} />
+      <ol class="log spans">
+        {spans.slice(0, MOST_LINES).map((span) => (
+          <Line key={`${span.who} ${String(span.since)} ${String(span.until)}`} span={span} />
+        ))}
+      </ol>
+    </Section>
+  );
+}
+
+function Strip({ spans }: { spans: readonly Span[] }) {
+  const { from, bars } = placed(spans, now.value);
+  return (
+    <div class="strip" aria-hidden="true">
+      <div class="bars">
+        {bars.map(({ left, width, span }) => (
+          <span
+            key={`${span.who} ${String(span.since)} ${String(left)}`}
+            class={span.tone}
+            style={{ left: `${String(left)}%`, width: `${String(width)}%` }}
+            title={printable(span.who)}
+          >
+            {width > 12 && printable(span.who)}
+          </span>
+        ))}
+      </div>
+      <small>{clockText(from, now.value)}</small>
+      <small>now</small>
+    </div>
+  );
+}
+
+function Line({ span }: { span: Span }) {
+  const { who, since, until, ending, tone, waitedSeconds } = span;
+  const waited = waitedSeconds === null ? '' : `, after a wait of ${durationText(waitedSeconds)}`;
+  return (
+    <li>
+      <time>{since === null ? 'earlier' : clockText(since, now.value)}</time>
+      <span>
+        <b>{printable(who)}</b>{' '}
+        {since !== null && `for ${spanText(since, until ?? now.value)}${waited}`}
+      </span>
+      <State tone={tone}>{until === null ? 'has it now' : ending}</State>
+    </li>
+  );
+}

@@ -1,0 +1,85 @@
+import type { Outcome } from './outcome.ts';
+import { ROUNDS, isStarting, knowsNoRoles } from './transport/denials.ts';
+import type { Requests } from './transport/transport.ts';
+
+/** What a SelfSubjectAccessReview is about. `group` is the API group. */
+export interface Access {
+  /** All namespaces if undefined. */
+  readonly namespace: string | undefined;
+  readonly verb: string;
+  readonly group: string;
+  readonly resource: string;
+}
+
+/** A rule of a Role. */
+export interface Rule {
+  readonly group: string;
+  readonly resource: string;
+  readonly verbs: readonly string[];
+}
+
+export function leases(...verbs: string[]): Rule {
+  return { group: 'coordination.k8s.io', resource: 'leases', verbs };
+}
+
+/** Of the API group without a name. */
+export function core(resource: string, ...verbs: string[]): Rule {
+  return { group: '', resource, verbs };
+}
+
+export function ruleText({ group, resource, verbs }: Rule): string {
+  const list = verbs.map((verb) => `"${verb}"`).join(', ');
+  return `{ apiGroups: ["${group}"], resources: ["${resource}"], verbs: [${list}] }`;
+}
+
+const LIMITS = { lane: 'heartbeats' } as const;
+
+interface Review {
+  readonly status?: { readonly allowed?: unknown; readonly evaluationError?: unknown } | null;
+}
+
+/**
+ * Asks whether this user has a permission. Sends one POST, and more if the answer is no.
+ *
+ * @returns an outcome whose body is undefined if the API server does not say it, or has just started: then it denies
+ * what it permits a moment later
+ */
+export async function reviewAccess(
+  requests: Requests,
+  resourceAttributes: Access,
+): Promise<Outcome<boolean | undefined>> {
+  const kind = 'SelfSubjectAccessReview';
+  for (let round = 1; ; round += 1) {
+    const review = await requests.request<Review>({
+      method: 'POST',
+      path: '/apis/authorization.k8s.io/v1/selfsubjectaccessreviews',
+      body: { apiVersion: 'authorization.k8s.io/v1', kind, spec: { resourceAttributes } },
+      ...LIMITS,
+    });
+    if (review.kind !== 'done') return review;
+    const { allowed, evaluationError } = review.body.status ?? {};
+    if (typeof allowed !== 'boolean') return { ...review, body: undefined };
+    const isEarly = !allowed && knowsNoRoles({ message: String(evaluationError) });
+    if (!isEarly && (allowed || round === ROUNDS)) return { ...review, body: allowed };
+    if (isEarly || (await isStarting(requests, LIMITS))) return { ...review, body: undefined };
+  }
+}
+
+interface SelfSubjectReview {
+  readonly status?: { readonly userInfo?: { readonly username?: unknown } | null } | null;
+}
+
+const DEADLINE_MS = 3_000;
+
+/** The name of our user; undefined if the API server does not tell it. Sends one POST. */
+export async function userName(requests: Requests): Promise<string | undefined> {
+  const outcome = await requests.request<SelfSubjectReview>({
+    method: 'POST',
+    path: '/apis/authentication.k8s.io/v1/selfsubjectreviews',
+    body: { apiVersion: 'authentication.k8s.io/v1', kind: 'SelfSubjectReview' },
+    deadline: DEADLINE_MS,
+  });
+  if (outcome.kind !== 'done') return undefined;
+  const username = outcome.body.status?.userInfo?.username;
+  return typeof username === 'string' ? username : undefined;
+}

@@ -1,0 +1,70 @@
+import type { RequestOptions } from 'node:https';
+import type { Clock } from '../../util/clock.ts';
+import { textOf } from '../../util/errors.ts';
+import type { CredentialSource, Given } from './credentials.ts';
+import type { KubeconfigContext } from './kubeconfig-context.ts';
+import { isFields, problem } from './kubeconfig-fields.ts';
+import type { KubeConfigLike } from './kubeconfig-like.ts';
+
+/** client-node caches credentials, and renews expired ones only when it is called. */
+const POLL_INTERVAL_MS = 30_000;
+
+/**
+ * Obtains the credentials of a context from the authenticators of a `KubeConfig`.
+ */
+export function clientNodeCredentials(
+  config: KubeconfigContext,
+  kubeConfig: KubeConfigLike,
+  clock: Clock,
+): CredentialSource {
+  return {
+    interactive: false,
+    async obtain(): Promise<Given> {
+      const options: RequestOptions = {};
+      try {
+        const view = viewOf(kubeConfig, config);
+        await (view.applyToHTTPSOptions?.(options) ?? view.applytoHTTPSOptions?.(options));
+      } catch (error) {
+        const provider = isFields(config.user.exec) ? 'exec plugin' : 'auth-provider';
+        throw problem(
+          config.source,
+          `${provider} gives no credentials: ${textOf(error).trim()}; log in again if your login has expired`,
+          error,
+        );
+      }
+      return {
+        authorization: authorizationOf(options),
+        certificate: { cert: options.cert, key: options.key },
+        expiresAt: clock.wall() + POLL_INTERVAL_MS,
+      };
+    },
+  };
+}
+
+/**
+ * A `KubeConfig` that shares the authenticators of the original and has only the given context. The application may
+ * switch the original to another cluster, whose credentials must not be sent to this one.
+ */
+function viewOf(original: KubeConfigLike, config: KubeconfigContext): KubeConfigLike {
+  const { context, cluster, user } = config;
+  return Object.assign(Object.create(original) as KubeConfigLike, {
+    currentContext: context,
+    contexts: [{ name: context, cluster: cluster.name, user: user.name }],
+    // leasehold reads certificate files itself, and keeps their last content while they are being replaced.
+    clusters: [{ name: cluster.name, server: cluster.server }],
+    users: [
+      { ...user, certFile: undefined, certData: undefined, keyFile: undefined, keyData: undefined },
+    ],
+    // 2.x caches an HTTP agent on each call. The application must not get one without these certificates.
+    agentCache: new Map(),
+  });
+}
+
+function authorizationOf({ headers = {}, auth }: RequestOptions): string | undefined {
+  const header: unknown = Object.entries(headers).findLast(([name]) =>
+    /^authorization$/i.test(name),
+  )?.[1];
+  // client-node does not trim the content of a token file.
+  if (typeof header === 'string') return header.trim();
+  return auth ? `Basic ${Buffer.from(auth).toString('base64')}` : undefined;
+}

@@ -1,0 +1,151 @@
+import type { AgentOptions } from 'node:https';
+import type { Clock } from '../../util/clock.ts';
+import type { ClusterAccess } from '../transport/sockets.ts';
+import { contents, isFields } from './kubeconfig-fields.ts';
+import type { KubeconfigContext } from './kubeconfig-context.ts';
+import { reread } from './reread.ts';
+
+/** Number of calls that may hang side by side. Each further one starts after twice the time. */
+const MOST_AT_ONCE = 3;
+/** A program that does not answer within this time is considered stuck. */
+const PATIENCE_MS = 30_000;
+/**
+ * The delay after a run that failed, or that replaced rejected credentials. It starts well below a TTL, so that a holder
+ * survives a transient failure, and doubles up to minutes, because some plugins open a browser tab on every run.
+ */
+const MIN_BACKOFF_MS = 1_000;
+const MAX_BACKOFF_MS = 5 * 60_000;
+const NO_CERTIFICATE: Certificate = {};
+
+export type Certificate = Pick<AgentOptions, 'cert' | 'key'>;
+
+export interface Credentials {
+  /** Replaces the certificate in the kubeconfig. It is the same object until it changes. */
+  readonly certificate: Certificate;
+  readonly authorization: ClusterAccess['authorization'];
+  readonly onAccepted?: () => void;
+}
+
+/** Credentials from a program or a library. */
+export interface Given {
+  readonly authorization: string | undefined;
+  readonly certificate: Certificate;
+  /** When to ask for new ones, by the wall clock. If undefined, only when they are refused. */
+  readonly expiresAt: number | undefined;
+}
+
+export interface CredentialSource {
+  /** @param refused - whether the API server has refused the last ones */
+  obtain(refused: boolean): Promise<Given>;
+  /** Whether it may ask a person. Then no other call runs beside it. */
+  readonly interactive: boolean;
+}
+
+/**
+ * Gets credentials when they are first needed, have expired or were refused. All waiting requests share one call.
+ *
+ * @param first - used until they are refused
+ */
+export function givenCredentials(
+  source: CredentialSource,
+  clock: Clock,
+  first?: Given,
+): Credentials {
+  let last = first;
+  let calledAt = 0;
+  let asking: Promise<Given> | undefined;
+  /** How the latest run ended. Undefined while it is running. */
+  let ended: { readonly at: number; readonly backsOff: boolean } | undefined;
+  /** The runs that failed or replaced rejected credentials since the API server last accepted a request. */
+  let retries = 0;
+  let running = 0;
+  const backoff = (): number =>
+    Math.min(MAX_BACKOFF_MS, MIN_BACKOFF_MS * 2 ** Math.max(0, retries - 1));
+  const start = (refused: boolean): Promise<Given> => {
+    calledAt = clock.now();
+    ended = undefined;
+    running += 1;
+    const end = (backsOff: boolean): void => {
+      running -= 1;
+      if (backsOff) retries += 1;
+      if (asking === answer) ended = { at: clock.now(), backsOff };
+    };
+    const answer = source.obtain(refused).then(
+      (given) => {
+        end(refused);
+        return given;
+      },
+      (error: unknown) => {
+        end(true);
+        throw error;
+      },
+    );
+    return answer;
+  };
+  const isOver = (): boolean => {
+    if (ended) return !ended.backsOff || clock.now() - ended.at >= backoff();
+    const patience = PATIENCE_MS * 2 ** Math.max(0, running - MOST_AT_ONCE + 1);
+    return !source.interactive && clock.now() - calledAt > Math.max(patience, backoff());
+  };
+  return {
+    get certificate() {
+      return last?.certificate ?? NO_CERTIFICATE;
+    },
+    async authorization(refused) {
+      if (isOver()) asking = undefined;
+      const isExpired = last?.expiresAt !== undefined && clock.wall() >= last.expiresAt;
+      if (!last || refused || isExpired) {
+        asking ??= start(refused);
+        last = await asking;
+      }
+      return last.authorization;
+    },
+    onAccepted() {
+      retries = 0;
+    },
+  };
+}
+
+/**
+ * The credentials of a kubeconfig's user. If the user has a token or certificate and a plugin, the
+ * plugin is called only when the others are refused.
+ *
+ * @throws LeaseholdError `CONFIGURATION` if a file cannot be read, or no plugin can run
+ */
+export async function credentialsOf(config: KubeconfigContext, clock: Clock): Promise<Credentials> {
+  const { user } = config;
+  if (isFields(user.exec)) {
+    const { execPlugin } = await import('./exec-plugin.ts');
+    const plugin = execPlugin(config, user.exec, clock);
+    const { token } = user;
+    const hasCertificate = user.certData ?? user.certFile;
+    const own = { authorization: bearer(token), certificate: {}, expiresAt: undefined };
+    return givenCredentials(plugin, clock, (token ?? hasCertificate) ? own : undefined);
+  }
+  if (isFields(user.authProvider)) {
+    // Loaded on demand, because it includes client-node's authenticators and an OIDC client.
+    const { authProvider } = await import('./auth-provider.ts');
+    return givenCredentials(authProvider(config, clock), clock);
+  }
+  return { certificate: {}, authorization: ownAuthorization(config, clock) };
+}
+
+function ownAuthorization(
+  { source, user }: KubeconfigContext,
+  clock: Clock,
+): ClusterAccess['authorization'] {
+  const token = bearer(user.token);
+  const file = user.tokenFile;
+  if (file !== undefined) {
+    // The token in the kubeconfig counts until the file can be read.
+    return reread(clock, () => bearer(contents(source, 'tokenFile', file).toString()), token);
+  }
+  const { username: name, password } = user;
+  if (token !== undefined || (name ?? password) === undefined) return () => token;
+  const basic = Buffer.from(`${name ?? ''}:${password ?? ''}`).toString('base64');
+  return () => `Basic ${basic}`;
+}
+
+function bearer(token: string | undefined): string | undefined {
+  return token === undefined ? undefined : `Bearer ${token.trim()}`;
+}

@@ -1,0 +1,144 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { Socket } from 'node:net';
+import { text as textOf } from 'node:stream/consumers';
+import { isatty } from 'node:tty';
+import { stripVTControlCharacters } from 'node:util';
+import type { Clock } from '../../util/clock.ts';
+import type { Given, CredentialSource } from './credentials.ts';
+import { pem, flag, isFields, problem, text, texts, type Fields } from './kubeconfig-fields.ts';
+import type { KubeconfigContext } from './kubeconfig-context.ts';
+
+const API = 'client.authentication.k8s.io';
+/** leasehold uses only what all of these versions have. */
+const API_VERSIONS = ['v1', 'v1beta1', 'v1alpha1'].map((version) => `${API}/${version}`);
+const KIND = 'ExecCredential';
+const STDIN = 0;
+
+/**
+ * Gets credentials from a program, which it runs like kubectl: `KUBERNETES_EXEC_INFO` describes the
+ * request, stdin is the terminal if the program may ask a person, and stderr is ours.
+ *
+ * @throws LeaseholdError `CONFIGURATION` if the kubeconfig names no program that can run
+ */
+export function execPlugin(
+  config: KubeconfigContext,
+  exec: Fields,
+  clock: Clock,
+): CredentialSource {
+  const { source } = config;
+  const command = text(exec, 'command');
+  if (command === undefined) throw problem(source, 'exec has no command');
+  const fault = (what: string): Error => problem(source, `exec plugin ${command}: ${what}`);
+  const apiVersion = text(exec, 'apiVersion') ?? `${API}/v1`;
+  if (!API_VERSIONS.includes(apiVersion)) throw fault(`unknown apiVersion ${apiVersion}`);
+  const interactive = isInteractive(text(exec, 'interactiveMode') ?? 'IfAvailable', fault);
+  const cluster = flag(exec, 'provideClusterInfo') ? clusterInfo(config) : undefined;
+  const spec = { interactive, cluster };
+  const env = {
+    ...process.env,
+    ...variables(exec.env),
+    KUBERNETES_EXEC_INFO: JSON.stringify({ kind: KIND, apiVersion, spec }),
+  };
+  // Node's error contains the arguments, which may hold a secret. So it must not be the cause.
+  const notStarted = (error: NodeJS.ErrnoException): Error => {
+    if (error.code !== 'ENOENT') return fault(error.message);
+    const hint = stripVTControlCharacters(text(exec, 'installHint') ?? '');
+    return fault(`there is no such program${hint && `\n\n${hint}`}`);
+  };
+  let hasRun = false;
+  return {
+    interactive,
+    async obtain() {
+      const plugin = spawn(command, texts(exec.args), {
+        env,
+        stdio: [interactive ? 'inherit' : 'ignore', 'pipe', 'inherit'],
+      });
+      // Only the first run keeps the process alive. If a later one hangs after the client was
+      // closed, the process can still end.
+      if (hasRun) {
+        plugin.unref();
+        if (plugin.stdout instanceof Socket) plugin.stdout.unref();
+      }
+      hasRun = true;
+      const [output, [code, signal]] = await Promise.all([
+        textOf(plugin.stdout),
+        once(plugin, 'close').catch((error: unknown) => {
+          throw notStarted(error as Error);
+        }) as Promise<[number | null, string | null]>,
+      ]);
+      if (code !== 0) {
+        const exit = signal ?? `exit code ${String(code)}`;
+        throw fault(`failed with ${exit}; log in again if your login has expired`);
+      }
+      const given = credentialsIn(output);
+      if (typeof given === 'string') throw fault(given);
+      // If our clock is ahead, every credential seems to have expired. Then the API server decides.
+      const isAhead = given.expiresAt !== undefined && given.expiresAt <= clock.wall();
+      return isAhead ? { ...given, expiresAt: undefined } : given;
+    },
+  };
+}
+
+function isInteractive(mode: string, fault: (what: string) => Error): boolean {
+  if (mode === 'Never') return false;
+  if (mode === 'IfAvailable') return isatty(STDIN);
+  if (mode !== 'Always') {
+    throw fault(`interactiveMode must be Never, IfAvailable or Always, not ${mode}`);
+  }
+  if (isatty(STDIN)) return true;
+  throw fault('interactiveMode is Always, but standard input is not a terminal');
+}
+
+/** The cluster, for plugins that connect to the API server themselves. */
+function clusterInfo({ source, cluster }: KubeconfigContext): object {
+  const { extensions } = cluster;
+  const named = (Array.isArray(extensions) ? extensions : []).find(
+    (item: unknown) => isFields(item) && text(item, 'name') === `${API}/exec`,
+  ) as Fields | undefined;
+  const ca = pem(source, 'certificate-authority', cluster.caData, cluster.caFile);
+  return {
+    server: cluster.server,
+    'tls-server-name': cluster.tlsServerName,
+    'insecure-skip-tls-verify': cluster.skipTLSVerify || undefined,
+    'certificate-authority-data': ca?.toString('base64'),
+    'proxy-url': cluster.proxyUrl,
+    'disable-compression': cluster.disableCompression || undefined,
+    config: named?.extension ?? null,
+  };
+}
+
+function variables(env: unknown): NodeJS.ProcessEnv {
+  const items = Array.isArray(env) ? env.filter(isFields) : [];
+  return Object.fromEntries(
+    items.map((item) => [text(item, 'name') ?? '', text(item, 'value') ?? '']),
+  );
+}
+
+/** Parses the output of a plugin. If it is invalid, returns the reason, which never quotes the output. */
+function credentialsIn(output: string): Given | string {
+  let printed: unknown;
+  try {
+    printed = JSON.parse(output);
+  } catch {
+    return 'printed something that is not JSON';
+  }
+  const { kind = KIND, apiVersion = API_VERSIONS[0], status } = isFields(printed) ? printed : {};
+  if (kind !== KIND || !API_VERSIONS.some((known) => known === apiVersion)) {
+    return `printed no ${KIND} of ${API}/v1 or v1beta1`;
+  }
+  if (!isFields(status)) return `printed no ${KIND} with a status`;
+  const token = text(status, 'token');
+  const cert = text(status, 'clientCertificateData');
+  const key = text(status, 'clientKeyData');
+  if ((cert === undefined) !== (key === undefined)) return 'gave only one of certificate and key';
+  if (token === undefined && cert === undefined) return 'gave neither a token nor a certificate';
+  const expires = text(status, 'expirationTimestamp');
+  const expiresAt = expires === undefined ? undefined : Date.parse(expires);
+  if (Number.isNaN(expiresAt)) return 'gave an expirationTimestamp that is not a time';
+  return {
+    authorization: token === undefined ? undefined : `Bearer ${token}`,
+    certificate: cert === undefined || key === undefined ? {} : { cert, key },
+    expiresAt,
+  };
+}

@@ -1,0 +1,80 @@
+import { readFileSync } from 'node:fs';
+import type { AgentOptions } from 'node:https';
+import { isIPv6 } from 'node:net';
+import type { Clock } from '../../util/clock.ts';
+import { LeaseholdError, unlessThrown } from '../../util/errors.ts';
+import type { ClusterAccess } from '../transport/sockets.ts';
+import { reread } from './reread.ts';
+
+const DIRECTORY = '/var/run/secrets/kubernetes.io/serviceaccount';
+/** The DNS names of a cluster's own API server. */
+const SERVICE_NAME = /^kubernetes\.default(\.svc(\.cluster\.local)?)?$/;
+
+/** Whether this process runs in a Pod with a service account. */
+export function isInCluster(env: NodeJS.ProcessEnv, directory = DIRECTORY): boolean {
+  return ownServer(env) !== undefined && read(`${directory}/token`) !== undefined;
+}
+
+/**
+ * Whether this process runs in a Pod of the cluster that it connects to, judged by addresses.
+ * Behind a proxy, an address may belong to another cluster.
+ */
+export function isOwnCluster(
+  env: NodeJS.ProcessEnv,
+  { server, agent }: Pick<ClusterAccess, 'server' | 'agent'>,
+): boolean {
+  const own = ownServer(env);
+  if (own === undefined || agent) return false;
+  const { host, hostname } = new URL(server);
+  return host === new URL(own).host || SERVICE_NAME.test(hostname);
+}
+
+/**
+ * Access with the Pod's service account. It needs only a token file, a CA and two environment variables, so no
+ * Kubernetes library is loaded. Pods reach this address directly, so proxies in the environment do not apply.
+ *
+ * @throws LeaseholdError `CONFIGURATION` if the token or a variable is missing
+ */
+export function inClusterAccess(
+  env: NodeJS.ProcessEnv,
+  clock: Clock,
+  directory = DIRECTORY,
+): ClusterAccess {
+  const server = ownServer(env);
+  if (server === undefined) throw missing('KUBERNETES_SERVICE_HOST or KUBERNETES_SERVICE_PORT');
+  const needed = (name: string): string => {
+    const file = `${directory}/${name}`;
+    const text = read(file)?.trim();
+    if (!text) throw missing(file);
+    return text;
+  };
+  // Without a ca.crt, the authorities of Node count, as with client-go.
+  const tls = reread<AgentOptions>(clock, () => ({ ca: needed('ca.crt') }), {});
+  const token = reread(clock, () => needed('token'));
+  return {
+    server,
+    namespace: read(`${directory}/namespace`)?.trim() || 'default',
+    source: `the service account of this Pod${tls().ca ? '' : ' (it has no ca.crt)'}`,
+    get tls() {
+      return tls();
+    },
+    authorization: (refused) => `Bearer ${token(refused)}`,
+  };
+}
+
+function missing(what: string): LeaseholdError {
+  return new LeaseholdError(
+    'CONFIGURATION',
+    `this Pod has no service account to use: ${what} is missing or empty`,
+  );
+}
+
+/** The API server's address that the kubelet passes to every container. Undefined outside of a Pod. */
+function ownServer(env: NodeJS.ProcessEnv): string | undefined {
+  const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port } = env;
+  return host && port ? `https://${isIPv6(host) ? `[${host}]` : host}:${port}` : undefined;
+}
+
+function read(file: string): string | undefined {
+  return unlessThrown(() => readFileSync(file, 'utf8'));
+}

@@ -1,0 +1,122 @@
+import { readFileSync } from 'node:fs';
+import { isObject } from '../../util/json-fields.ts';
+import { LeaseholdError, textOf } from '../../util/errors.ts';
+import { Unquoted } from './kubeconfig-yaml.ts';
+
+/** The fields of a cluster, user or context as in the file, of any type. */
+export type Fields = Readonly<Record<string, unknown>>;
+
+/** Replaces bytes that are not UTF-8. */
+const REPLACED = '\uFFFD';
+
+/** The type of a field. Messages never quote a secret. */
+type Kind = 'string' | 'secret' | 'boolean' | 'mapping' | 'strings' | 'mapping of strings';
+export type Shape = Readonly<Record<string, Kind>>;
+
+const EXPECTED: Record<Kind, string> = {
+  string: 'a string',
+  secret: 'a string',
+  boolean: 'true or false, without quotes',
+  mapping: 'a mapping',
+  strings: 'a list of strings',
+  'mapping of strings': 'a mapping of lists of strings',
+};
+
+/**
+ * Refuses fields with a wrong type, which would be ignored otherwise: without quotes, `namespace: 2024` is a number.
+ *
+ * @param path - path of the fields in the file, with a final dot: `contexts[prod].context.`
+ * @throws LeaseholdError `CONFIGURATION`
+ */
+export function checkFields(source: string, path: string, fields: Fields, shape: Shape): void {
+  for (const [key, kind] of Object.entries(shape)) {
+    const value = fields[key];
+    if (value === undefined || value === null || isKind(value, kind)) continue;
+    throw problem(source, `${path}${key} ${faultOf(value, kind)}`);
+  }
+}
+
+function faultOf(value: unknown, kind: Kind): string {
+  if (typeof value === 'string' && value.includes(REPLACED)) return 'is not UTF-8';
+  const needsQuotes = value instanceof Unquoted && (kind === 'string' || kind === 'secret');
+  const what = needsQuotes && kind === 'string' ? value.source : 'it';
+  return `must be ${EXPECTED[kind]}${needsQuotes ? `: put ${what} in quotes` : ''}`;
+}
+
+function isKind(value: unknown, kind: Kind): boolean {
+  switch (kind) {
+    case 'string':
+    case 'secret':
+      return isString(value);
+    case 'boolean':
+      return value instanceof Unquoted && typeof value.value === 'boolean';
+    case 'mapping':
+      return isFields(value);
+    case 'strings':
+      return Array.isArray(value) && value.every((item) => item === null || isString(item));
+    case 'mapping of strings':
+      return isFields(value) && Object.values(value).every((item) => isKind(item, 'strings'));
+  }
+}
+
+/** Names like `on` or `no` are booleans only in YAML 1.1. */
+function isString(value: unknown): boolean {
+  if (typeof value === 'string') return !value.includes(REPLACED);
+  return value instanceof Unquoted && /^(y|yes|on|n|no|off)$/i.test(value.source);
+}
+
+/** The field, if it is a non-empty string. */
+export function text(fields: Fields, key: string): string | undefined {
+  return asText(fields[key]) || undefined;
+}
+
+export function texts(values: unknown): string[] {
+  if (!Array.isArray(values)) return [];
+  return values.map(asText).filter((value) => value !== undefined);
+}
+
+function asText(value: unknown): string | undefined {
+  if (value instanceof Unquoted) return value.source;
+  return typeof value === 'string' ? value : undefined;
+}
+
+export function flag(fields: Fields, key: string): boolean {
+  const value = fields[key];
+  return value instanceof Unquoted && value.value === true;
+}
+
+export function isFields(value: unknown): value is Fields {
+  return isObject(value) && !(value instanceof Unquoted);
+}
+
+export function problem(source: string, what: string, cause?: unknown): LeaseholdError {
+  return new LeaseholdError('CONFIGURATION', `${source}: ${what}`, { cause });
+}
+
+/**
+ * The decoded `data`, or else the content of the file at `path`.
+ *
+ * @param key - the name of the field, for messages
+ */
+export function pem(
+  source: string,
+  key: string,
+  data: string | undefined,
+  path: string | undefined,
+): Buffer | undefined {
+  if (data !== undefined) return Buffer.from(data, 'base64');
+  if (path === undefined) return undefined;
+  return contents(source, key, path);
+}
+
+/** @throws LeaseholdError `CONFIGURATION` if the file cannot be read or is empty */
+export function contents(source: string, key: string, path: string): Buffer {
+  try {
+    const bytes = readFileSync(path);
+    if (bytes.toString('latin1').trim() !== '') return bytes;
+  } catch (error) {
+    throw problem(source, `${key}: ${textOf(error)}`, error);
+  }
+  // The file may be empty while it is written.
+  throw problem(source, `${key}: ${path} is empty`);
+}

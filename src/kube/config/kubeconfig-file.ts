@@ -1,0 +1,230 @@
+import { readFileSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { delimiter, dirname, resolve, sep } from 'node:path';
+import { textOf } from '../../util/errors.ts';
+import type { KubeconfigContext } from './kubeconfig-context.ts';
+import { parseCluster, parseUser } from './kubeconfig-entries.ts';
+import {
+  checkFields,
+  isFields,
+  problem,
+  text,
+  type Fields,
+  type Shape,
+} from './kubeconfig-fields.ts';
+import { parseYaml } from './kubeconfig-yaml.ts';
+
+/** What counts in place of the context's own. */
+export interface KubeconfigOverrides {
+  /** Names of a cluster and a user. */
+  readonly cluster?: string | undefined;
+  readonly user?: string | undefined;
+  /** The fields `as` and so on of the user. */
+  readonly acting?: Fields;
+}
+
+type Section = 'clusters' | 'users' | 'contexts';
+
+/** An item of a section, with its file. */
+interface Item {
+  readonly file: string;
+  readonly fields: Fields;
+}
+
+interface Kubeconfig {
+  readonly clusters: Map<string, Item>;
+  readonly users: Map<string, Item>;
+  readonly contexts: Map<string, Item>;
+  currentContext: string | undefined;
+}
+
+const ITEM: Record<Section, string> = { clusters: 'cluster', users: 'user', contexts: 'context' };
+/** Fields with paths that are relative to their file. */
+const PATHS = ['certificate-authority', 'client-certificate', 'client-key', 'tokenFile'];
+
+/** A server without a scheme. kubectl uses plain http for it. */
+const HOST_AND_PORT = /^(?!https?:)[^/]+\/?$/i;
+
+const SHAPES: Record<Section, Shape> = {
+  contexts: { cluster: 'string', user: 'string', namespace: 'string' },
+  clusters: {
+    server: 'string',
+    'tls-server-name': 'string',
+    'insecure-skip-tls-verify': 'boolean',
+    'certificate-authority': 'string',
+    'certificate-authority-data': 'secret',
+    'proxy-url': 'string',
+  },
+  users: {
+    'client-certificate': 'string',
+    'client-certificate-data': 'secret',
+    'client-key': 'string',
+    'client-key-data': 'secret',
+    token: 'secret',
+    tokenFile: 'string',
+    username: 'string',
+    password: 'secret',
+    as: 'string',
+    'as-uid': 'string',
+    'as-groups': 'strings',
+    'as-user-extra': 'mapping of strings',
+    'auth-provider': 'mapping',
+    exec: 'mapping',
+  },
+};
+
+const EXEC: Shape = {
+  apiVersion: 'string',
+  command: 'string',
+  installHint: 'string',
+  interactiveMode: 'string',
+  provideClusterInfo: 'boolean',
+};
+
+/**
+ * Reads the same kubeconfig as kubectl: the given file, or else all files of `KUBECONFIG`, or else
+ * `~/.kube/config`. If several files have an entry with the same name, the first one counts. Paths in
+ * the result are absolute.
+ *
+ * @param context - the current context if undefined
+ * @throws LeaseholdError `CONFIGURATION`
+ */
+export function readKubeconfig(
+  file: string | undefined,
+  context: string | undefined,
+  overrides: KubeconfigOverrides = {},
+): KubeconfigContext {
+  const listed = (process.env.KUBECONFIG ?? '').split(delimiter).filter((path) => path !== '');
+  const fallback = resolve(homedir(), '.kube', 'config');
+  const files = file !== undefined ? [file] : listed.length > 0 ? listed : [fallback];
+  const source = `kubeconfig ${files.join(delimiter).replace(fallback, '~/.kube/config')}`;
+  const config: Kubeconfig = {
+    clusters: new Map(),
+    users: new Map(),
+    contexts: new Map(),
+    currentContext: undefined,
+  };
+  let found = 0;
+  for (const path of files) {
+    const document = readDocument(path, file !== undefined);
+    if (document === undefined) continue;
+    found += 1;
+    if (context === undefined && config.currentContext === undefined) {
+      checkFields(`kubeconfig ${path}`, '', document, { 'current-context': 'string' });
+    }
+    merge(config, document, path);
+  }
+  if (found === 0) throw nothingToUse(source, missing(files));
+  return chosen(config, source, context, overrides);
+}
+
+function missing(files: readonly string[]): string {
+  const hint = files.some((path) => path.startsWith('~')) ? ', as only shells replace ~' : '';
+  return `there is no such file${hint}`;
+}
+
+function chosen(
+  config: Kubeconfig,
+  source: string,
+  asked: string | undefined,
+  overrides: KubeconfigOverrides,
+): KubeconfigContext {
+  const name = asked ?? config.currentContext;
+  if (name === undefined) throw nothingToUse(source, 'it has no current-context');
+  if (!config.contexts.has(name)) {
+    const names = [...config.contexts.keys()].join(', ') || 'none';
+    throw problem(source, `has no context ${name}; it has: ${names}`);
+  }
+  const context = itemOf(config, 'contexts', name);
+  const named = (section: 'clusters' | 'users', key: 'cluster' | 'user'): Fields => {
+    const given = overrides[key];
+    const of = given ?? text(context, key);
+    if (of === undefined) return {};
+    if (config[section].has(of)) return itemOf(config, section, of);
+    if (given !== undefined) {
+      const names = [...config[section].keys()].join(', ') || 'none';
+      throw problem(source, `has no ${key} ${of}; it has: ${names}`);
+    }
+    throw problem(source, `context ${name} names the ${key} ${of}, which is not there`);
+  };
+  const cluster = named('clusters', 'cluster');
+  const written = text(cluster, 'server');
+  if (written === undefined) {
+    throw nothingToUse(source, `context ${name} has no cluster with a server`);
+  }
+  const scheme = (found: string): string => found.toLowerCase();
+  const server = HOST_AND_PORT.test(written)
+    ? `http://${written}`
+    : written.replace(/^https?:/i, scheme);
+  return {
+    source,
+    context: name,
+    namespace: text(context, 'namespace'),
+    cluster: parseCluster({ ...cluster, server }),
+    ...parseUser({ ...named('users', 'user'), ...overrides.acting }),
+  };
+}
+
+/** Returns the checked fields of a cluster, user or context, which must exist. */
+function itemOf(config: Kubeconfig, section: Section, name: string): Fields {
+  const item = config[section].get(name);
+  if (!item) return {};
+  const kind = ITEM[section];
+  const source = `kubeconfig ${item.file}`;
+  const path = `${section}[${name}].`;
+  checkFields(source, path, item.fields, { name: 'string', [kind]: 'mapping' });
+  const fields = item.fields[kind];
+  if (!isFields(fields)) return {};
+  checkFields(source, `${path}${kind}.`, fields, SHAPES[section]);
+  if (isFields(fields.exec)) checkFields(source, `${path}${kind}.exec.`, fields.exec, EXEC);
+  return withAbsolutePaths(fields, dirname(resolve(item.file)));
+}
+
+function nothingToUse(source: string, why: string): Error {
+  return problem(
+    source,
+    `${why}: set KUBECONFIG, pass a kubeconfig or a context, run inside a Pod, or start 'npx leasehold dev' to develop without a cluster`,
+  );
+}
+
+/** Undefined if the file is missing and not needed. */
+function readDocument(path: string, needed: boolean): Fields | undefined {
+  let document: unknown;
+  try {
+    document = parseYaml(readFileSync(path));
+  } catch (error) {
+    if (!needed && (error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+    throw problem(`kubeconfig ${path}`, textOf(error), error);
+  }
+  if (document !== undefined && !isFields(document)) {
+    throw problem(`kubeconfig ${path}`, 'is not a kubeconfig');
+  }
+  return document ?? {};
+}
+
+function merge(into: Kubeconfig, document: Fields, file: string): void {
+  into.currentContext ??= text(document, 'current-context');
+  for (const section of ['clusters', 'users', 'contexts'] as const) {
+    const items = document[section];
+    for (const fields of Array.isArray(items) ? (items as unknown[]) : []) {
+      const name = isFields(fields) ? text(fields, 'name') : undefined;
+      if (!isFields(fields) || name === undefined || into[section].has(name)) continue;
+      into[section].set(name, { file, fields });
+    }
+  }
+}
+
+function withAbsolutePaths(fields: Fields, directory: string): Fields {
+  const absolute: Record<string, unknown> = { ...fields };
+  for (const key of PATHS) {
+    const path = text(fields, key);
+    if (path !== undefined) absolute[key] = resolve(directory, path);
+  }
+  const { exec } = fields;
+  const command = isFields(exec) ? text(exec, 'command') : undefined;
+  // A name without a path is searched in PATH.
+  if (isFields(exec) && command?.includes(sep)) {
+    absolute.exec = { ...exec, command: resolve(directory, command) };
+  }
+  return absolute;
+}

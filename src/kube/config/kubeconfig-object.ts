@@ -1,0 +1,84 @@
+import type { Cluster, User } from '@kubernetes/client-node';
+import { invalid } from '../../util/errors.ts';
+import { isObject } from '../../util/json-fields.ts';
+import { clientNodeCredentials } from './client-node-credentials.ts';
+import type { KubeconfigContext, KubeconfigLoader } from './kubeconfig-context.ts';
+import { problem, text } from './kubeconfig-fields.ts';
+import type { KubeConfigLike } from './kubeconfig-like.ts';
+
+const SOURCE = 'the KubeConfig object';
+const GETTERS = ['getCurrentContext', 'getContexts', 'getContextObject', 'getCluster', 'getUser'];
+
+/**
+ * Reads an application's `KubeConfig`. The object itself obtains the credentials, so that its custom authenticators,
+ * its policy for exec plugins and its cached logins apply.
+ *
+ * @throws LeaseholdError `INVALID_ARGUMENT` if the value is not a `KubeConfig`
+ */
+export function objectLoader(object: KubeConfigLike): KubeconfigLoader {
+  if (!isKubeConfig(object)) {
+    throw invalid(
+      'kubeconfig must be the path of a file, or a KubeConfig of @kubernetes/client-node',
+    );
+  }
+  return {
+    isInMemory: true,
+    load: (context) => readContext(object, context),
+    credentialSource: (config, clock) =>
+      config.user.tokenFile === undefined
+        ? clientNodeCredentials(config, object, clock)
+        : undefined,
+  };
+}
+
+function isKubeConfig(value: unknown): boolean {
+  const has = (method: string): boolean => isObject(value) && typeof value[method] === 'function';
+  return GETTERS.every(has) && (has('applyToHTTPSOptions') || has('applytoHTTPSOptions'));
+}
+
+function readContext(object: KubeConfigLike, chosen: string | undefined): KubeconfigContext {
+  const name = chosen ?? object.getCurrentContext();
+  if (!name) {
+    throw problem(SOURCE, 'has no current context: load it first, as with loadFromDefault()');
+  }
+  const context = object.getContextObject(name);
+  if (!context) {
+    const names = object.getContexts().map((one) => one.name);
+    throw problem(SOURCE, `has no context ${name}; it has: ${names.join(', ') || 'none'}`);
+  }
+  const cluster = object.getCluster(context.cluster) as Cluster | null;
+  if (!cluster?.server) throw problem(SOURCE, `context ${name} has no cluster with a server`);
+  const found: User | null = context.user ? object.getUser(context.user) : { name: 'anonymous' };
+  if (!found) {
+    throw problem(SOURCE, `context ${name} names the user ${context.user}, which is not there`);
+  }
+  const { impersonateUser, ...user } = withoutUnused(found);
+  const tokenFile = tokenFileOf(user);
+  return {
+    source: SOURCE,
+    context: name,
+    // `loadFromCluster` does not trim the namespace file.
+    namespace: context.namespace?.trim() || undefined,
+    cluster: withoutUnused(cluster),
+    user: tokenFile === undefined ? user : { ...user, authProvider: undefined, tokenFile },
+    impersonation: { as: impersonateUser },
+  };
+}
+
+/** Copies the fields that client-node uses: it ignores empty fields, and prefers `caFile` to `caData` and so on. */
+function withoutUnused<T extends Cluster | User>(entry: T): T {
+  const fields = new Map(Object.entries(entry).filter(([, value]) => (value ?? '') !== ''));
+  for (const prefix of ['ca', 'cert', 'key']) {
+    if (fields.has(`${prefix}File`)) fields.delete(`${prefix}Data`);
+  }
+  return Object.fromEntries(fields) as T;
+}
+
+/**
+ * The token file that `loadFromCluster` configures. leasehold reads it itself, because client-node would keep a rejected
+ * token for up to a minute, which is longer than the default TTL.
+ */
+function tokenFileOf({ token, exec, authProvider }: KubeconfigContext['user']): string | undefined {
+  if (token !== undefined || exec !== undefined || !isObject(authProvider)) return undefined;
+  return isObject(authProvider.config) ? text(authProvider.config, 'tokenFile') : undefined;
+}

@@ -1,0 +1,194 @@
+import type { AgentOptions } from 'node:https';
+import { createSecureContext } from 'node:tls';
+import { isDeepStrictEqual } from 'node:util';
+import type { Clock } from '../../util/clock.ts';
+import { textOf } from '../../util/errors.ts';
+import type { ClusterAccess } from '../transport/sockets.ts';
+import {
+  credentialsOf,
+  givenCredentials,
+  type Certificate,
+  type Credentials,
+} from './credentials.ts';
+import { environmentProxy } from './environment-proxy.ts';
+import { isOwnCluster } from './in-cluster.ts';
+import type { KubeconfigContext, KubeconfigLoader } from './kubeconfig-context.ts';
+import { pem, isFields, problem, text, texts, type Fields } from './kubeconfig-fields.ts';
+import { readKubeconfig, type KubeconfigOverrides } from './kubeconfig-file.ts';
+import type { KubeConfigLike } from './kubeconfig-like.ts';
+import { objectLoader } from './kubeconfig-object.ts';
+import { proxyAt, wayThrough, type Proxy } from './proxy.ts';
+import { reread } from './reread.ts';
+
+export interface KubeconfigChoice extends KubeconfigOverrides {
+  readonly kubeconfig: string | KubeConfigLike | undefined;
+  readonly context: string | undefined;
+}
+
+/**
+ * Access with a kubeconfig, like kubectl. If credentials are refused or a plugin fails, it reads
+ * the kubeconfig again, as the context may have new ones. It reads a `KubeConfig` object before each request.
+ *
+ * @throws LeaseholdError `CONFIGURATION` if there is none, or it cannot be read
+ */
+export async function kubeconfigAccess(
+  choice: KubeconfigChoice,
+  clock: Clock,
+): Promise<ClusterAccess> {
+  const loader = loaderOf(choice);
+  const credentialsFor = async (of: KubeconfigContext): Promise<Credentials> => {
+    const external = isPlainHttp(of) ? undefined : loader.credentialSource?.(of, clock);
+    return external ? givenCredentials(external, clock) : credentialsOf(of, clock);
+  };
+  let config = usable(loader.load(choice.context));
+  const { source, context, cluster, namespace = 'default' } = config;
+  const { server } = cluster;
+  if (!URL.canParse(server) || !/^https?:/.test(server)) {
+    throw problem(source, `server ${server} is not an http or https address`);
+  }
+  let credentials = await credentialsFor(config);
+  // Report an invalid plugin here, and not at the first request.
+  await credentials.authorization(false);
+  const tls = reread(clock, () => tlsOf(config, credentials.certificate));
+  const written = (): KubeconfigContext | undefined => {
+    try {
+      const now = usable(loader.load(context));
+      // Credentials for another server must not be sent to this one.
+      const isAnother = now.cluster.server !== server;
+      return isAnother || isDeepStrictEqual(now, config) ? undefined : now;
+    } catch {
+      // The file may be incomplete while it is written.
+      return undefined;
+    }
+  };
+  /** The new content of the kubeconfig. It is used once it has provided credentials. */
+  let next: { config: KubeconfigContext; credentials: Promise<Credentials> } | undefined;
+  const replace = async (now: KubeconfigContext): Promise<void> => {
+    if (!next || !isDeepStrictEqual(now, next.config)) {
+      next = { config: now, credentials: credentialsFor(now) };
+    }
+    const given = await next.credentials.catch((error: unknown) => {
+      // A file that it names may not exist yet.
+      next = undefined;
+      throw error;
+    });
+    await given.authorization(false);
+    credentials = given;
+    config = now;
+  };
+  /** Whether the last call of a plugin failed. */
+  let hasFailed = false;
+  return {
+    server,
+    namespace,
+    source: `${source}, context ${context}`,
+    get tls() {
+      return tls();
+    },
+    get headers() {
+      return impersonation(config.impersonation);
+    },
+    ...wayThrough(proxyOf(config, loader), server),
+    async authorization(refused) {
+      const { certificate } = credentials;
+      const now = refused || hasFailed || loader.isInMemory ? written() : undefined;
+      if (now) await replace(now);
+      let header: string | undefined;
+      try {
+        header = await credentials.authorization(refused && !now);
+        hasFailed = false;
+      } catch (error) {
+        hasFailed = true;
+        throw error;
+      }
+      // The server may have refused the certificate.
+      if (refused || now || credentials.certificate !== certificate) tls(true);
+      return header;
+    },
+    onAccepted: () => credentials.onAccepted?.(),
+  };
+}
+
+function loaderOf({ kubeconfig, ...overrides }: KubeconfigChoice): KubeconfigLoader {
+  if (kubeconfig !== undefined && typeof kubeconfig !== 'string') return objectLoader(kubeconfig);
+  return { isInMemory: false, load: (context) => readKubeconfig(kubeconfig, context, overrides) };
+}
+
+function isPlainHttp({ cluster }: KubeconfigContext): boolean {
+  return cluster.server.startsWith('http:');
+}
+
+/** Omits the credentials if the server speaks plain http, like kubectl, as others could read them. */
+function usable(config: KubeconfigContext): KubeconfigContext {
+  return isPlainHttp(config) ? { ...config, user: { name: config.user.name } } : config;
+}
+
+function proxyOf(
+  { source, cluster }: KubeconfigContext,
+  loader: KubeconfigLoader,
+): Proxy | undefined {
+  const { server, proxyUrl: named } = cluster;
+  if (named === undefined) {
+    // An object from `loadFromCluster` names the API server of this Pod, which is reached directly.
+    const isDirect = loader.isInMemory && isOwnCluster(process.env, { server });
+    return isDirect ? undefined : environmentProxy(process.env, server);
+  }
+  const proxy = proxyAt(named, 'the kubeconfig');
+  if (!proxy) {
+    throw problem(source, 'proxy-url is not the address of an http, https or socks5 proxy');
+  }
+  return proxy;
+}
+
+/**
+ * @param given - the certificate from a plugin, which replaces the user's own
+ * @throws LeaseholdError `CONFIGURATION` if a file or its content cannot be read
+ */
+function tlsOf({ source, cluster, user }: KubeconfigContext, given: Certificate): AgentOptions {
+  const options: AgentOptions = {};
+  const ca = pem(source, 'certificate-authority', cluster.caData, cluster.caFile);
+  const cert = given.cert ?? pem(source, 'client-certificate', user.certData, user.certFile);
+  const key = given.key ?? pem(source, 'client-key', user.keyData, user.keyFile);
+  const servername = cluster.tlsServerName;
+  if (ca) options.ca = ca;
+  if (cert) options.cert = cert;
+  if (key) options.key = key;
+  if (servername !== undefined) options.servername = servername;
+  if (cluster.skipTLSVerify) options.rejectUnauthorized = false;
+  if (ca && !cluster.skipTLSVerify && !ca.includes('-----BEGIN')) {
+    throw problem(source, 'certificate-authority has no certificate in PEM format');
+  }
+  try {
+    // Report invalid certificates here, and not at the first request.
+    createSecureContext({ ca, cert, key });
+  } catch (error) {
+    throw problem(
+      source,
+      `the client certificate or its key cannot be used: ${textOf(error)}`,
+      error,
+    );
+  }
+  return options;
+}
+
+/** The headers that ask the API server to act as another user. */
+export function impersonation(user: Fields): Record<string, string | string[]> {
+  const headers: Record<string, string | string[]> = {};
+  const name = text(user, 'as');
+  const uid = text(user, 'as-uid');
+  const groups = texts(user['as-groups']);
+  if (name !== undefined) headers['impersonate-user'] = utf8Header(name);
+  if (uid !== undefined) headers['impersonate-uid'] = utf8Header(uid);
+  if (groups.length > 0) headers['impersonate-group'] = groups.map(utf8Header);
+  const extra = user['as-user-extra'];
+  for (const [key, values] of Object.entries(isFields(extra) ? extra : {})) {
+    headers[`impersonate-extra-${encodeURIComponent(key).toLowerCase()}`] =
+      texts(values).map(utf8Header);
+  }
+  return headers;
+}
+
+/** Node sends each character of a header as one byte, and the API server reads the bytes as UTF-8. */
+function utf8Header(value: string): string {
+  return Buffer.from(value).toString('latin1');
+}

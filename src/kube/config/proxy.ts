@@ -1,0 +1,197 @@
+import type { Agent, ClientRequestArgs } from 'node:http';
+import { Agent as HttpsAgent, type AgentOptions } from 'node:https';
+import { connect as connectTcp, isIP, isIPv6, type Socket } from 'node:net';
+import { unescape } from 'node:querystring';
+import type { Duplex } from 'node:stream';
+import { connect as connectTls, createSecureContext, type ConnectionOptions } from 'node:tls';
+import { builtins } from '../../util/builtins.ts';
+import { textOf } from '../../util/errors.ts';
+import { publicAuthorities, TCP_KEEP_ALIVE_MS, type ClusterAccess } from '../transport/sockets.ts';
+
+/**
+ * How long a proxy may take to open a tunnel. This is less than the 10 s of a request, so that its
+ * error names the proxy.
+ */
+const SILENCE_MS = 8_000;
+const DEFAULT_PORTS: Record<string, number> = { 'http:': 80, 'https:': 443 };
+const SOCKS_PORT = 1080;
+
+/** A proxy between this process and the API server. */
+export interface Proxy {
+  readonly url: URL;
+  /** Where the proxy is configured, for messages. */
+  readonly source: string;
+  /** The variable that lists exceptions, if there is one. */
+  readonly exceptions?: string;
+}
+
+/** Undefined if the text is not the address of an http, https or socks proxy. */
+export function proxyAt(text: string, source: string): Proxy | undefined {
+  if (!URL.canParse(text)) return undefined;
+  const url = new URL(text);
+  const isProxy = /^(https?|socks(4a?|5h?)?):$/.test(url.protocol) && url.hostname !== '';
+  return isProxy ? { url, source } : undefined;
+}
+
+/** Agents that reach the server through the proxy, or directly if there is none. */
+export function wayThrough(
+  proxy: Proxy | undefined,
+  server: string,
+): Pick<ClusterAccess, 'agent' | 'forwarding'> {
+  if (!proxy) return {};
+  const isSecure = server.startsWith('https:');
+  const isForwarded = !isSecure && proxy.url.protocol.startsWith('http');
+  return {
+    agent: proxyAgents(proxy, isSecure, isForwarded),
+    ...(isForwarded ? { forwarding: authorizationFor(proxy.url) } : {}),
+  };
+}
+
+/**
+ * Creates agents whose connections go through a proxy.
+ *
+ * @param isSecure - whether the API server uses TLS
+ * @param isForwarded - whether the proxy receives and forwards each request
+ */
+function proxyAgents(
+  proxy: Proxy,
+  isSecure: boolean,
+  isForwarded: boolean,
+): (options: AgentOptions) => Agent {
+  return (options) => {
+    const agent: Agent = isSecure
+      ? new HttpsAgent(options)
+      : new builtins.http.Agent({ ...options });
+    const tls = proxy.url.protocol === 'https:' ? tlsToProxy(options) : {};
+    const opening = new Set<Socket>();
+    const connect = agent.createConnection.bind(agent);
+    const destroy = agent.destroy.bind(agent);
+    const open = async (request: ClientRequestArgs): Promise<Duplex> => {
+      const socket = connectToProxy(proxy.url, tls);
+      const target = { host: request.host ?? '', port: Number(request.port) };
+      opening.add(socket);
+      try {
+        await openTunnel(socket, proxy.url, isForwarded ? undefined : target);
+      } catch (error) {
+        // Without the cause, which may contain the password of the proxy.
+        const { url, source, exceptions } = proxy;
+        const advice = exceptions && `; if ${target.host} needs no proxy, add it to ${exceptions}`;
+        const name = `proxy ${url.protocol}//${url.host} of ${source}`;
+        throw new Error(`${name}: ${textOf(error)}${advice ?? ''}`);
+      } finally {
+        opening.delete(socket);
+      }
+      const overTls = { ...request, socket };
+      return isSecure ? (connect(overTls) ?? socket) : socket;
+    };
+    agent.createConnection = (request, onCreated) => {
+      open(request).then(
+        (socket) => onCreated?.(null, socket),
+        (error: unknown) => onCreated?.(error as Error, undefined as never),
+      );
+      return undefined;
+    };
+    agent.destroy = () => {
+      for (const socket of opening) socket.destroy();
+      destroy();
+    };
+    return agent;
+  };
+}
+
+/**
+ * Like kubectl, it accepts an https proxy whose certificate is from the cluster's authority, and sends the client
+ * certificate if the proxy asks for one. It also accepts certificates that this machine trusts.
+ */
+function tlsToProxy({ ca = [], cert, key, rejectUnauthorized }: AgentOptions): ConnectionOptions {
+  const authorities = [ca, publicAuthorities()].flat();
+  return {
+    secureContext: createSecureContext({ ca: authorities, cert, key }),
+    ...(rejectUnauthorized === undefined ? {} : { rejectUnauthorized }),
+  };
+}
+
+/** The server, by a name that the proxy resolves, or by an address. */
+interface Target {
+  readonly host: string;
+  readonly port: number;
+}
+
+function connectToProxy(proxy: URL, tls: ConnectionOptions): Socket {
+  const host = proxy.hostname.replace(/^\[|\]$/g, '');
+  const port = Number(proxy.port) || (DEFAULT_PORTS[proxy.protocol] ?? SOCKS_PORT);
+  return proxy.protocol === 'https:'
+    ? connectTls({ ...tls, host, port, servername: isIP(host) === 0 ? host : '' })
+    : connectTcp({ host, port });
+}
+
+/**
+ * Opens a tunnel to a server. After that, the socket is a connection to the server.
+ *
+ * @param socket - from {@link connectToProxy}; destroyed on failure
+ * @param target - undefined if the proxy itself should answer: then it only waits for the connection
+ */
+async function openTunnel(socket: Socket, proxy: URL, target: Target | undefined): Promise<void> {
+  const onSilence = (): void =>
+    void socket.destroy(new Error(`no answer within ${String(SILENCE_MS / 1_000)} s`));
+  socket.setTimeout(SILENCE_MS, onSilence);
+  const broken = new Promise<never>((_, reject) => {
+    socket.on('error', reject);
+    socket.once('close', () => reject(new Error('the connection was closed')));
+  });
+  const connected = new Promise((resolve) =>
+    socket.once(proxy.protocol === 'https:' ? 'secureConnect' : 'connect', resolve),
+  );
+  const open = proxy.protocol.startsWith('socks') ? openBySocks : openByHttp;
+  try {
+    await Promise.race([broken, connected.then(() => target && open(socket, proxy, target))]);
+  } catch (error) {
+    socket.destroy();
+    throw error;
+  }
+  socket.setTimeout(0, onSilence);
+  socket.setNoDelay(true);
+  socket.setKeepAlive(true, TCP_KEEP_ALIVE_MS);
+}
+
+async function openByHttp(socket: Socket, proxy: URL, { host, port }: Target): Promise<void> {
+  const path = `${isIPv6(host) ? `[${host}]` : host}:${String(port)}`;
+  const headers = { host: path, connection: 'keep-alive', ...authorizationFor(proxy) };
+  const createConnection = (): Socket => socket;
+  const request = builtins.http.request({ method: 'CONNECT', path, headers, createConnection });
+  const status = await new Promise<string>((resolve, reject) => {
+    request.on('error', reject);
+    // Node emits this event for refusals, too.
+    request.once('connect', ({ statusCode, statusMessage }) =>
+      resolve(`${String(statusCode)} ${statusMessage ?? ''}`.trim()),
+    );
+    request.end();
+  });
+  if (!status.startsWith('2')) throw new Error(`the proxy answered ${status}`);
+}
+
+/** The header with the credentials in the address of an http or https proxy. */
+function authorizationFor(proxy: URL): Record<string, string> {
+  const { name, password } = credentialsOf(proxy);
+  if (name === '' && password === '') return {};
+  const basic = Buffer.from(`${name}:${password}`).toString('base64');
+  return { 'proxy-authorization': `Basic ${basic}` };
+}
+
+async function openBySocks(socket: Socket, proxy: URL, target: Target): Promise<void> {
+  const { SocksClient } = await import('socks');
+  const { name: userId, password } = credentialsOf(proxy);
+  const type = proxy.protocol.startsWith('socks4') ? 4 : 5;
+  await SocksClient.createConnection({
+    // Host and port are unused, as the socket is already connected.
+    proxy: { host: proxy.hostname, port: SOCKS_PORT, type, userId, password },
+    command: 'connect',
+    destination: { ...target },
+    existing_socket: socket,
+  });
+}
+
+function credentialsOf({ username, password }: URL): { name: string; password: string } {
+  // A percent sign that does not start an escape is taken literally.
+  return { name: unescape(username), password: unescape(password) };
+}

@@ -1,0 +1,118 @@
+import { unlessThrown } from '../../util/errors.ts';
+import { isObject } from '../../util/json-fields.ts';
+import { unanswered, type Outcome } from '../outcome.ts';
+import type { Requests } from '../transport/transport.ts';
+
+/** All objects of a kind, in one namespace or in all. */
+export interface Collection {
+  /** Such as `/api/v1/namespaces/default/pods`. */
+  readonly path: string;
+  /** A label selector; all objects if undefined. */
+  readonly selector?: string | undefined;
+}
+
+/** The part that all objects have in common. */
+export interface Listable {
+  readonly metadata: { readonly resourceVersion?: string };
+}
+
+/** The objects at one moment, or what was kept of each. */
+export interface Collected<Kept> {
+  readonly items: readonly Kept[];
+  /** The server's clock at its first answer: milliseconds since the epoch. */
+  readonly serverTime: number | undefined;
+  readonly resourceVersion: string;
+}
+
+/** As in kubectl. */
+const PAGE_SIZE = 500;
+const PAGE_DEADLINE_MS = 30_000;
+/** How often a list starts again because the server has compacted its version. */
+const MOST_RESTARTS = 3;
+export const GONE = 410;
+
+/**
+ * Lists objects in pages and keeps what `keep` returns for each, so that not all of them are in memory at once. Drops an
+ * object if that is undefined. Sends one GET for every 500 objects.
+ */
+export async function collect<Kept>(
+  requests: Requests,
+  collection: Collection,
+  keep: (item: Listable) => Kept | undefined,
+  signal?: AbortSignal,
+): Promise<Outcome<Collected<Kept>>> {
+  for (let restarts = 0; ; restarts += 1) {
+    const outcome = await collectOnce(requests, collection, keep, signal);
+    const isExpired = outcome.kind === 'refused' && outcome.status === GONE;
+    if (!isExpired || restarts === MOST_RESTARTS) return outcome;
+  }
+}
+
+async function collectOnce<Kept>(
+  requests: Requests,
+  { path, selector }: Collection,
+  keep: (item: Listable) => Kept | undefined,
+  signal: AbortSignal | undefined,
+): Promise<Outcome<Collected<Kept>>> {
+  const items: Kept[] = [];
+  let serverTime: number | undefined;
+  let from: string | undefined;
+  for (;;) {
+    const outcome = await requests.request<unknown>({
+      method: 'GET',
+      path,
+      query: {
+        limit: String(PAGE_SIZE),
+        ...(selector === undefined ? {} : { labelSelector: selector }),
+        ...(from === undefined ? {} : { continue: from }),
+      },
+      deadline: PAGE_DEADLINE_MS,
+      signal,
+    });
+    if (outcome.kind !== 'done') return outcome;
+    serverTime ??= outcome.serverTime;
+    try {
+      const { resourceVersion, next, ...page } = pageOf(outcome.body);
+      for (const item of page.items) {
+        const kept = keep(item);
+        if (kept !== undefined) items.push(kept);
+      }
+      if (!next) return { kind: 'done', body: { items, serverTime, resourceVersion }, serverTime };
+      if (next === from) throw new Error('a page of the list points to itself');
+      from = next;
+    } catch (error) {
+      return unanswered(error);
+    }
+  }
+}
+
+/** The current version of the collection; undefined if it cannot be read. Sends one GET. */
+export async function versionNow(
+  requests: Requests,
+  { path, selector }: Collection,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const query = { limit: '1', ...(selector === undefined ? {} : { labelSelector: selector }) };
+  const outcome = await requests.request({ method: 'GET', path, query, signal });
+  if (outcome.kind !== 'done') return undefined;
+  return unlessThrown(() => pageOf(outcome.body).resourceVersion);
+}
+
+/** A page, with the text that identifies the next one; that is empty for the last one. */
+function pageOf(body: unknown) {
+  const { metadata, items } = body as { metadata?: unknown; items?: unknown };
+  if (!isObject(metadata) || !(items === null || Array.isArray(items))) {
+    throw new Error('what came is no list');
+  }
+  const { resourceVersion, continue: next = '' } = metadata;
+  if (typeof resourceVersion !== 'string' || typeof next !== 'string') {
+    throw new Error('the list does not tell its version');
+  }
+  const listed: readonly unknown[] = items ?? [];
+  if (!listed.every(isListable)) throw new Error('the list contains what is no object');
+  return { items: listed, resourceVersion, next };
+}
+
+function isListable(item: unknown): item is Listable {
+  return isObject(item) && isObject(item.metadata);
+}

@@ -1,0 +1,145 @@
+import type { LeaseholdError } from '../../util/errors.ts';
+import { LEASE_API_VERSION, type Lease } from '../../protocol/lease.ts';
+import type { Lane } from '../transport/sockets.ts';
+import { asLease } from './lease-shape.ts';
+import type { Done, LeaseOutcome, Outcome } from '../outcome.ts';
+import { Permissions, isStarting } from '../transport/denials.ts';
+import type { KubeRequest, Requests } from '../transport/transport.ts';
+import type { WatchStream } from '../informer/watch-stream.ts';
+
+export interface LeasePatch {
+  metadata: {
+    uid: string;
+    /** Makes the patch a compare-and-swap. */
+    resourceVersion?: string;
+    annotations?: Record<string, string | null>;
+  };
+  spec?: Record<string, string | number | null>;
+}
+
+export interface RequestLimits {
+  /** Milliseconds. */
+  readonly deadline?: number;
+  readonly signal?: AbortSignal | undefined;
+  readonly lane?: Lane;
+  /** The owner of the changed fields in `managedFields`. A separate one keeps the time of the holder's last renewal. */
+  readonly fieldManager?: string;
+}
+
+/** The field manager of requests to the owner of a Lease. */
+export const ASKER = 'leasehold-ask';
+
+/** The field managers of writes that end the session or the lock of another process. They show who it was, and when. */
+export const REVOKER = {
+  /** A waiter, after a TTL without a renewal. */
+  waiter: 'leasehold-waiter',
+  /** `leasehold run`, after the end of its command. */
+  supervisor: 'leasehold-supervisor',
+  /** The operator, or a command that repairs something. */
+  repair: 'leasehold-repair',
+} as const;
+
+/** All requests that the protocol sends for the Leases of one namespace. */
+export interface LeaseApi {
+  readonly namespace: string;
+  /** The last failure of each waiting call, and its time by our clock; see `lease/trouble`. */
+  readonly troubles: Map<string, { readonly error: LeaseholdError; readonly at: number }>;
+  get(name: string, limits?: RequestLimits): Promise<LeaseOutcome>;
+  /** Reads from the API server's cache. That is faster, but the Lease may be slightly old. */
+  getCached(name: string, limits?: RequestLimits): Promise<LeaseOutcome>;
+  create(lease: Lease, limits?: RequestLimits): Promise<LeaseOutcome>;
+  /** Replaces the object with this uid and resourceVersion, and no other. */
+  replace(lease: Lease, limits?: RequestLimits): Promise<LeaseOutcome>;
+  patch(name: string, patch: LeasePatch, limits?: RequestLimits): Promise<LeaseOutcome>;
+  /** Deletes the object with this uid and resourceVersion, and no other. */
+  remove(lease: Lease, limits?: RequestLimits): Promise<Outcome<unknown>>;
+  openWatch(
+    name: string,
+    query: Readonly<Record<string, string>>,
+    deadline: number,
+    signal: AbortSignal,
+  ): Promise<Outcome<WatchStream>>;
+}
+
+/**
+ * @param deadline - the default deadline of requests: milliseconds
+ * @param isPermitted - whether the API server has listed all permissions that are needed
+ */
+export function leaseApi(
+  requests: Requests,
+  namespace: string,
+  deadline: number,
+  isPermitted = false,
+): LeaseApi {
+  const collection = `/apis/${LEASE_API_VERSION}/namespaces/${namespace}/leases`;
+  const permissions = new Permissions(isPermitted, () => isStarting(requests, { deadline }));
+  const send = async (
+    name: string,
+    request: Omit<KubeRequest, 'path' | keyof RequestLimits>,
+    { fieldManager, ...limits }: RequestLimits = {},
+  ): Promise<LeaseOutcome> => {
+    const { method } = request;
+    const path = method === 'POST' ? collection : `${collection}/${name}`;
+    const query = fieldManager === undefined ? {} : { query: { fieldManager } };
+    const once = (): Promise<Outcome<unknown>> =>
+      requests.request({ deadline, path, ...request, ...limits, ...query });
+    const outcome = await permissions.judge(method.toLowerCase(), once, () => get(name, limits));
+    return outcome.kind === 'done' ? leaseIn(outcome, name, method === 'DELETE') : outcome;
+  };
+  const get: LeaseApi['get'] = (name, limits) => send(name, { method: 'GET' }, limits);
+
+  return {
+    namespace,
+    troubles: new Map(),
+    get,
+    getCached: (name, limits) =>
+      send(name, { method: 'GET', query: { resourceVersion: '0' } }, limits),
+    create: (lease, limits) =>
+      send(lease.metadata.name, { method: 'POST', body: complete(lease) }, limits),
+    replace: (lease, limits) => {
+      assertConditions(lease);
+      return send(lease.metadata.name, { method: 'PUT', body: complete(lease) }, limits);
+    },
+    patch: (name, body, limits) => {
+      const contentType = 'application/merge-patch+json';
+      return send(name, { method: 'PATCH', body, contentType }, limits);
+    },
+    remove: (lease, limits) => {
+      const { uid, resourceVersion } = assertConditions(lease);
+      const body = { preconditions: { uid, resourceVersion } };
+      return send(lease.metadata.name, { method: 'DELETE', body }, limits);
+    },
+    openWatch: (name, query, deadline, signal) => {
+      const selected = { ...query, watch: 'true', fieldSelector: `metadata.name=${name}` };
+      const once = (): Promise<Outcome<WatchStream>> =>
+        requests.openWatch(collection, selected, deadline, signal);
+      return permissions.judge('watch', once, () => get(name, { signal }));
+    },
+  };
+}
+
+/** If the answer to a write cannot be read, it may have been stored. That to a deletion is the deleted object or a Status. */
+function leaseIn(outcome: Done<unknown>, name: string, isDeletion: boolean): LeaseOutcome {
+  try {
+    const { kind } = outcome.body as Lease;
+    if (isDeletion && kind === 'Status') return outcome as Done<Lease>;
+    return { ...outcome, body: asLease(outcome.body, name) };
+  } catch (error) {
+    return { kind: 'unknown', sent: true, error, retryAfter: undefined };
+  }
+}
+
+/** A PUT without a resourceVersion is unconditional, and one without a uid may create an object. */
+function assertConditions(lease: Lease): { uid: string; resourceVersion: string } {
+  const { uid, resourceVersion } = lease.metadata;
+  if (!uid || !resourceVersion) {
+    throw new TypeError(`a write of Lease ${lease.metadata.name} lacks uid or resourceVersion`);
+  }
+  return { uid, resourceVersion };
+}
+
+/** Without `managedFields`, the server keeps them as they are. */
+function complete(lease: Lease): Lease {
+  const { managedFields: _, ...metadata } = lease.metadata;
+  return { ...lease, apiVersion: LEASE_API_VERSION, kind: 'Lease', metadata };
+}

@@ -1,0 +1,69 @@
+import { invalid, LeaseholdError } from '../../util/errors.ts';
+import { LEASE_API_VERSION, type Lease } from '../../protocol/lease.ts';
+import { collect, type Collected } from '../informer/collection.ts';
+import { asLease } from './lease-shape.ts';
+import type { Failure, Outcome } from '../outcome.ts';
+import { errorOf } from '../status-error.ts';
+import type { Requests } from '../transport/transport.ts';
+
+export interface ListScope {
+  /** All namespaces if undefined. */
+  readonly namespace: string | undefined;
+  /** A label selector; all Leases if undefined. */
+  readonly selector?: string | undefined;
+}
+
+/** The Leases at one moment, or what was kept of each. */
+export interface LeaseList<Kept = Lease> extends Omit<Collected<Kept>, 'items'> {
+  readonly leases: readonly Kept[];
+}
+
+export function collectionPath(namespace: string | undefined): string {
+  const within = namespace === undefined ? '' : `/namespaces/${namespace}`;
+  return `/apis/${LEASE_API_VERSION}${within}/leases`;
+}
+
+/** Returns all Leases of a namespace. Sends one GET for every 500 Leases. */
+export async function listAllLeases(requests: Requests, namespace: string): Promise<LeaseList> {
+  const scope = { namespace };
+  const outcome = await collectLeases(requests, scope, (lease) => lease);
+  if (outcome.kind === 'done') return outcome.body;
+  throw listError(outcome, scope, ['list']);
+}
+
+export async function collectLeases<Kept>(
+  requests: Requests,
+  { namespace, selector }: ListScope,
+  keep: (lease: Lease) => Kept | undefined,
+  signal?: AbortSignal,
+): Promise<Outcome<LeaseList<Kept>>> {
+  const collection = { path: collectionPath(namespace), selector };
+  const outcome = await collect(requests, collection, (item) => keep(asLease(item)), signal);
+  if (outcome.kind !== 'done') return outcome;
+  const { items, ...body } = outcome.body;
+  return { ...outcome, body: { ...body, leases: items } };
+}
+
+export function listError(
+  outcome: Failure,
+  { namespace, selector }: ListScope,
+  verbs: readonly ('list' | 'watch')[],
+): LeaseholdError {
+  const where = namespace === undefined ? 'all namespaces' : `namespace ${namespace}`;
+  const action = `${verbs.join(' and ')} Leases in ${where}`;
+  if (outcome.kind !== 'refused') return errorOf(outcome, action);
+  if (outcome.status === 403) {
+    const kind = namespace === undefined ? 'ClusterRole' : 'Role';
+    const rule = `{ apiGroups: ["coordination.k8s.io"], resources: ["leases"], verbs: [${verbs.map((verb) => `"${verb}"`).join(', ')}] }`;
+    return new LeaseholdError(
+      'FORBIDDEN',
+      `cannot ${action}: not permitted (${outcome.message}); add to a ${kind}: ${rule}`,
+    );
+  }
+  if (outcome.status === 400 && selector !== undefined) {
+    return invalid(
+      `the API server does not understand the selector ${JSON.stringify(selector)} (${outcome.message})`,
+    );
+  }
+  return errorOf(outcome, action);
+}

@@ -1,0 +1,226 @@
+import { inBackground, type Clock, type Random } from '../../util/clock.ts';
+import { versionOf, type Lease } from '../../protocol/lease.ts';
+import type { LeaseApi, RequestLimits } from './lease-api.ts';
+import { asLease } from './lease-shape.ts';
+import { isMissing, type Failure, type LeaseOutcome } from '../outcome.ts';
+import { StandInReads } from './stand-in-reads.ts';
+import { watchLease, type LeaseWatch } from './lease-watch.ts';
+import type { WatchedState } from './watch-reader.ts';
+import type { WatchEvent } from '../informer/watch-event.ts';
+
+/**
+ * The latest known state of one Lease, from a watch, reads and the answers to writes, in any order. Half of all watch
+ * events arrive before the answer to the write that caused them. The state may be old at any time, so act on it only by
+ * compare-and-swap.
+ */
+export class LeaseView {
+  readonly name: string;
+  readonly #api: LeaseApi;
+  readonly #parts: { clock: Clock; random: Random };
+  readonly #listeners = new Set<() => void>();
+  #known = false;
+  #lease: Lease | undefined;
+  #event: WatchEvent | undefined;
+  #version = 0n;
+  /** Number of accepted states. Shows whether the state has changed during a request. */
+  #changes = 0;
+  #watch: LeaseWatch | undefined;
+  /** Exists as long as the watch. */
+  #reads: StandInReads | undefined;
+  #synced = false;
+  #trouble: Failure | undefined;
+
+  constructor(api: LeaseApi, name: string, parts: { clock: Clock; random: Random }) {
+    this.#api = api;
+    this.name = name;
+    this.#parts = parts;
+  }
+
+  get known(): boolean {
+    return this.#known;
+  }
+
+  /**
+   * The latest known state: a Lease, or that there is none. Parses the last event of the watch. If that fails, it forgets
+   * the Lease and connects the watch again.
+   *
+   * @returns undefined if no state is known
+   */
+  state(): { readonly lease: Lease | undefined } | undefined {
+    if (this.#event) {
+      const event = this.#event;
+      this.#event = undefined;
+      try {
+        this.#lease = asLease(event.object(), this.name);
+      } catch (error) {
+        this.#known = false;
+        this.#synced = false;
+        this.#watch?.restart(error);
+      }
+    }
+    return this.#known ? { lease: this.#lease } : undefined;
+  }
+
+  get version(): bigint {
+    return this.#version;
+  }
+
+  get changes(): number {
+    return this.#changes;
+  }
+
+  /** Whether a watch is connected and has reported the initial state. */
+  get synced(): boolean {
+    return this.#synced;
+  }
+
+  /** Why the watch could not connect at its last try. */
+  get trouble(): Failure | undefined {
+    return this.#trouble;
+  }
+
+  /** Whether the Lease contains this text. Does not parse it. */
+  mentions(text: string): boolean {
+    if (this.#event) return this.#event.line.includes(text);
+    return this.#lease !== undefined && JSON.stringify(this.#lease).includes(text);
+  }
+
+  /** Calls `listener` after each change, each failure of the watch, and the end of a refusal. */
+  subscribe(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  get watching(): boolean {
+    return this.#watch !== undefined;
+  }
+
+  startWatch(): void {
+    if (this.#watch) return;
+    let changesAtOpening = this.#changes;
+    // The trouble of the previous watch may be over.
+    this.#trouble = undefined;
+    const reads = new StandInReads(this.#parts.clock, (signal) => this.read({ signal }));
+    this.#reads = reads;
+    this.#watch = watchLease(this.#api, this.name, this.#parts, {
+      opening: () => {
+        changesAtOpening = this.#changes;
+        this.#synced = false;
+        reads.owed(false);
+      },
+      opened: () => {
+        const wasRefused = this.#trouble?.kind === 'refused';
+        this.#trouble = undefined;
+        if (wasRefused) this.#tell();
+      },
+      read: async (signal) => {
+        const outcome = await this.read({ signal });
+        if (outcome.kind === 'done' || isMissing(outcome)) this.#synced = true;
+        return outcome;
+      },
+      state: (state) => {
+        this.#synced = true;
+        this.#acceptWatched(state, changesAtOpening);
+        if (state.version >= this.#version) reads.settled();
+      },
+      nothingToReport: () => {
+        // Another request may have found the Lease since.
+        if (!this.#event && !this.#lease) reads.settled();
+      },
+      trouble: (outcome) => {
+        this.#synced = false;
+        this.#trouble = outcome;
+        this.#tell();
+      },
+    });
+  }
+
+  stopWatch(): void {
+    this.#watch?.stop();
+    this.#reads?.stop();
+    this.#watch = undefined;
+    this.#reads = undefined;
+    this.#synced = false;
+  }
+
+  /** Forgets the Lease, but not its version, so that no older state is accepted. */
+  forget(): void {
+    this.#known = false;
+    this.#lease = undefined;
+    this.#event = undefined;
+  }
+
+  rest(delay: number): void {
+    this.#watch?.rest(delay);
+  }
+
+  /** Reads the Lease with a linearizable GET, and accepts the answer. */
+  async read(limits?: RequestLimits): Promise<LeaseOutcome> {
+    const before = this.#changes;
+    const outcome = await this.#api.get(this.name, limits);
+    if (outcome.kind === 'done') {
+      // If the version is lower although nothing has changed meanwhile, etcd was restored.
+      this.#accept(outcome.body, versionOf(outcome.body), this.#changes === before);
+    } else if (isMissing(outcome) && this.#changes === before) {
+      this.#acceptAbsent(this.#version);
+    }
+    return outcome;
+  }
+
+  /** Accepts the answer to a write. `changes` is the value of {@link changes} before it: etcd may be restored. */
+  wrote(lease: Lease, changes?: number): void {
+    // `managedFields` are the larger part of a small Lease, which stays in memory.
+    const { managedFields: _, ...metadata } = lease.metadata;
+    this.#accept({ ...lease, metadata }, versionOf(lease), this.#changes === changes);
+  }
+
+  removed(version: bigint): void {
+    if (version >= this.#version) this.#acceptAbsent(version);
+  }
+
+  #acceptWatched(state: WatchedState, changesAtOpening: number): void {
+    const stale = state.version < this.#version;
+    if (stale && !(state.initial && this.#changes === changesAtOpening)) return;
+    if (this.#known && !state.initial && state.version === this.#version) return;
+    if (!state.event) {
+      this.#acceptAbsent(state.version, true);
+      return;
+    }
+    this.#lease = undefined;
+    this.#event = state.event;
+    this.#accepted(state.version, true);
+  }
+
+  #accept(lease: Lease, version: bigint, even: boolean): void {
+    if (version < this.#version && !even) return;
+    // If the version is the same, the answer is from before a deletion; or, with another uid, etcd was restored.
+    const isOther = (): boolean => even && this.state()?.lease?.metadata.uid !== lease.metadata.uid;
+    if (this.#known && version === this.#version && !isOther()) return;
+    this.#event = undefined;
+    this.#lease = lease;
+    this.#accepted(version);
+  }
+
+  #acceptAbsent(version: bigint, isWatched = false): void {
+    const isNews = !this.#known || this.#event || this.#lease || version !== this.#version;
+    this.#event = undefined;
+    this.#lease = undefined;
+    if (isNews) this.#accepted(version, isWatched);
+  }
+
+  #accepted(version: bigint, isWatched = false): void {
+    // A working watch reports the same soon.
+    if (!isWatched) this.#reads?.owed(true);
+    this.#known = true;
+    this.#version = version;
+    this.#changes += 1;
+    this.#tell();
+  }
+
+  /** The change may be that of one call, and its listeners serve others. */
+  #tell(): void {
+    inBackground(this.#parts.clock, () => {
+      for (const listener of [...this.#listeners]) listener();
+    });
+  }
+}

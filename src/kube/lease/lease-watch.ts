@@ -1,0 +1,287 @@
+import { inBackground, type Clock, type Random } from '../../util/clock.ts';
+import type { Lease } from '../../protocol/lease.ts';
+import type { LeaseApi } from './lease-api.ts';
+import {
+  isMissing,
+  unanswered as failed,
+  type Done,
+  type Failure,
+  type LeaseOutcome,
+  type Refused,
+} from '../outcome.ts';
+import {
+  keepConnected,
+  LATE_END_MS,
+  OPEN_DEADLINE_MS,
+  readConnection,
+  type Ending,
+} from '../transport/keep-connected.ts';
+import type { WatchStream } from '../informer/watch-stream.ts';
+import { WatchError, WatchReader, type WatchedState } from './watch-reader.ts';
+
+export interface WatchListener {
+  /** A connection is being opened. The initial state that follows is no older than this moment. */
+  opening(): void;
+  /** The server has accepted the watch, but may not have reported a state yet. */
+  opened(): void;
+  /** Reads the current Lease and accepts it, if the watch does not start with it. */
+  read(signal: AbortSignal): Promise<LeaseOutcome>;
+  state(state: WatchedState): void;
+  /** That read has found no Lease. So the watch has no initial state to report, and is not late. */
+  nothingToReport(): void;
+  /** The watch was interrupted and connects again. Until then, changes are not reported. */
+  trouble(failure: Failure): void;
+}
+
+interface LeaseEnding {
+  readonly failure: Failure | undefined;
+  /** `refused`: the server does not support this way to open a watch; `doubtful`: perhaps it does not. */
+  readonly way?: 'refused' | 'doubtful';
+}
+
+/** Servers usually send bookmarks once a minute, but do not guarantee that. So a silence proves nothing. */
+const SILENCE_MS = 90_000;
+/** The server ends a watch after about this time. */
+const LIFETIME_SECONDS = 900;
+/** Without bookmarks, only that end shows that the connection works. */
+const SILENT_LIFETIME_SECONDS = 300;
+/** Answers that do not depend on how the watch is opened. */
+const PASSING_STATUS: readonly number[] = [401, 403, 404, 408, 410, 429, 502, 503, 504];
+
+interface WatchWay {
+  readonly query: Readonly<Record<string, string>>;
+  /** Whether the watch starts with the current state. If not, read the Lease once the watch is open. */
+  readonly tellsStateNow: boolean;
+  /** Whether the server sends something about once a minute, even if the Lease does not change. */
+  readonly hasBookmarks: boolean;
+}
+
+/** The best first. */
+const WAYS: readonly [WatchWay, ...WatchWay[]] = [
+  {
+    query: {
+      sendInitialEvents: 'true',
+      resourceVersionMatch: 'NotOlderThan',
+      allowWatchBookmarks: 'true',
+    },
+    tellsStateNow: true,
+    hasBookmarks: true,
+  },
+  // Version 0 is never too old.
+  {
+    query: { resourceVersion: '0', allowWatchBookmarks: 'true' },
+    tellsStateNow: false,
+    hasBookmarks: true,
+  },
+  // Some servers treat version 0 with bookmarks like the first way, which they do not support.
+  { query: { resourceVersion: '0' }, tellsStateNow: false, hasBookmarks: false },
+];
+
+/** Try the best way again after this time, as the server may have been upgraded or the error may have passed. */
+const FALLBACK_MS = 600_000;
+
+/** The ways that an API server has refused lately. All watches of one `LeaseApi` share them. */
+class WatchWays {
+  static readonly #known = new WeakMap<LeaseApi, WatchWays>();
+  #best = 0;
+  #until = 0;
+
+  static of(api: LeaseApi): WatchWays {
+    const ways = WatchWays.#known.get(api) ?? new WatchWays();
+    WatchWays.#known.set(api, ways);
+    return ways;
+  }
+
+  best(now: number): WatchWay {
+    if (now >= this.#until) this.#best = 0;
+    return WAYS[this.#best] ?? WAYS[0];
+  }
+
+  /** The server refuses this way. If it refuses all of them, the reason is another one, so start again with the best. */
+  refused(way: WatchWay, now: number): void {
+    const next = WAYS.indexOf(way) + 1;
+    if (this.#best === 0) this.#until = now + FALLBACK_MS;
+    this.#best = next === WAYS.length ? 0 : Math.max(this.#best, next);
+  }
+}
+
+function wayAfter(way: WatchWay): WatchWay | undefined {
+  return WAYS[WAYS.indexOf(way) + 1];
+}
+
+/** A watch that goes on until it is stopped. */
+export interface LeaseWatch {
+  readonly stop: () => void;
+  /** Connects again, as a state could not be read. */
+  readonly restart: (error: unknown) => void;
+  /**
+   * Leaves new events in the kernel's buffer for some milliseconds, so that a waiter at the end of a long queue does not
+   * wake up for each of them. Keep it well below a second, or the server ends the watch.
+   */
+  readonly rest: (delay: number) => void;
+}
+
+/**
+ * Watches one Lease by name, also after it was deleted and created again. After resets, timeouts, 410 and silence it
+ * connects again and reports a new initial state. Of several events that arrive together it reports only the last.
+ */
+export function watchLease(
+  api: LeaseApi,
+  name: string,
+  parts: { readonly clock: Clock; readonly random: Random },
+  listener: WatchListener,
+): LeaseWatch {
+  const { clock, random } = parts;
+  const ways = WatchWays.of(api);
+  const stopping = new AbortController();
+  const { signal } = stopping;
+  let stream: WatchStream | undefined;
+  let connection: { readonly end: (ending: LeaseEnding) => void } | undefined;
+  /** How to open the next connection. If undefined, use the best way that the server has not refused. */
+  let next: WatchWay | undefined;
+  let resume: (() => void) | undefined;
+  /** Whether the last connection ended in silence, as it does behind a proxy that buffers the stream. */
+  let wasSilent = false;
+
+  const connect = async (): Promise<Ending> => {
+    const way = next ?? ways.best(clock.now());
+    const { failure, way: verdict } = await connectBy(way);
+    if (signal.aborted) return { failure };
+    next = verdict && wayAfter(way);
+    if (verdict === 'refused') {
+      ways.refused(way, clock.now());
+      if (next) return { failure, isAtOnce: true };
+    }
+    if (failure) listener.trouble(failure);
+    return { failure };
+  };
+
+  const connectBy = async (way: WatchWay): Promise<LeaseEnding> => {
+    listener.opening();
+    const most = way.hasBookmarks ? LIFETIME_SECONDS : SILENT_LIFETIME_SECONDS;
+    const lifetime = Math.round(most * (1 + random() / 3));
+    const query = { ...way.query, timeoutSeconds: String(lifetime) };
+    const opened = await api.openWatch(name, query, OPEN_DEADLINE_MS, signal);
+    if (opened.kind !== 'done') {
+      return isPassing(opened.status) ? { failure: opened } : { failure: opened, way: 'refused' };
+    }
+    listener.opened();
+    const endsAt = clock.now() + lifetime * 1_000 + LATE_END_MS;
+    const patience = (): number => (way.hasBookmarks ? SILENCE_MS : endsAt - clock.now());
+    if (way.tellsStateNow) return follow(opened.body, patience, 'told');
+    const read = await listener.read(signal);
+    if (isAnswered(read)) return follow(opened.body, patience, read.kind);
+    opened.body.close();
+    return { failure: read };
+  };
+
+  /**
+   * @param patience - how much longer the connection may be silent: milliseconds
+   * @param initial - `told`: the watch starts with the current state. Otherwise the result of a read: a Lease, or none
+   */
+  const follow = async (
+    body: WatchStream,
+    patience: () => number,
+    initial: 'told' | 'done' | 'refused',
+  ): Promise<LeaseEnding> => {
+    const reader = new WatchReader(name, initial === 'told');
+    // If the read has found no Lease, there is no version to compare with, so an event may be older than the read.
+    let mayBeOld = initial === 'refused';
+    if (mayBeOld && !wasSilent) listener.nothingToReport();
+    // After a silence, the connection first has to show that it works: by a bookmark, if there is no event.
+    let isUnproven = mayBeOld && wasSilent;
+    wasSilent = false;
+    const doubtful = (): Pick<LeaseEnding, 'way'> =>
+      reader.awaitsInitialState ? { way: 'doubtful' } : {};
+    // After a pause of the process, hundreds of events may come at once: one read at a time, for the latest of them.
+    let doubted: WatchedState | undefined;
+    const takeDoubted = (): WatchedState | undefined => {
+      const state = doubted;
+      doubted = undefined;
+      return state;
+    };
+    let isLooking = false;
+    const lookAgain = async (): Promise<void> => {
+      if (isLooking) return;
+      isLooking = true;
+      for (let state = takeDoubted(); state; state = takeDoubted()) {
+        const read = await listener.read(signal);
+        if (connection !== current) return;
+        if (!isAnswered(read)) {
+          current.end({ failure: read });
+          return;
+        }
+        if (read.kind !== 'done') continue;
+        mayBeOld = false;
+        listener.state(takeDoubted() ?? state);
+      }
+      isLooking = false;
+    };
+    const current = readConnection<LeaseEnding>(
+      body,
+      clock,
+      {
+        patience,
+        read: (bytes) => {
+          const state = reader.read(bytes);
+          if (isUnproven) listener.nothingToReport();
+          isUnproven = false;
+          if (state && mayBeOld && state.event) {
+            doubted = state;
+            void lookAgain();
+          } else if (state) {
+            listener.state(state);
+          }
+          return undefined;
+        },
+        broken: (error) => {
+          const isRefused =
+            error instanceof WatchError && !reader.hasRead && !isPassing(error.code);
+          return { failure: failed(error), ...(isRefused ? { way: 'refused' } : doubtful()) };
+        },
+        silent: () => {
+          wasSilent = true;
+          return { failure: undefined };
+        },
+        ended: (error) => ({ failure: error && failed(error), ...doubtful() }),
+      },
+      signal,
+    );
+    stream = body;
+    connection = current;
+    const ending = await current.ended;
+    resume?.();
+    stream = undefined;
+    connection = undefined;
+    return ending;
+  };
+
+  void inBackground(clock, () => keepConnected(parts, connect, signal));
+  return {
+    stop: () => {
+      stopping.abort();
+      resume?.();
+    },
+    restart: (error) => connection?.end({ failure: failed(error) }),
+    rest: (delay) => {
+      const paused = stream;
+      if (!paused || resume || signal.aborted) return;
+      paused.pause();
+      const cancel = clock.schedule(delay, () => resume?.());
+      resume = () => {
+        resume = undefined;
+        cancel();
+        paused.resume();
+      };
+    },
+  };
+}
+
+/** Whether this status does not depend on how the watch is opened. */
+function isPassing(status: number | undefined): boolean {
+  return status === undefined || status < 400 || PASSING_STATUS.includes(status);
+}
+
+function isAnswered(read: LeaseOutcome): read is Done<Lease> | Refused {
+  return read.kind === 'done' || isMissing(read);
+}

@@ -1,0 +1,66 @@
+import type { Clock } from '../../util/clock.ts';
+import type { LeaseOutcome } from '../outcome.ts';
+
+/**
+ * How long a watch may take to report its initial state, or a state that is already known. It is counted in steps, so that
+ * a process that was paused first handles the events that have arrived meanwhile.
+ */
+const PATIENCE_MS = 2_000;
+const STEPS = 4;
+const SHORTEST_PAUSE_MS = 2_000;
+const LONGEST_PAUSE_MS = 15_000;
+/** The pause between reads, as a part of the time since the last change. */
+const PART_OF_REST = 1 / 10;
+
+/**
+ * Reads a Lease while its watch is late: it has not reported its initial state, or a change that a read or write has
+ * shown. This happens if no watch can be opened, behind a proxy that buffers the stream, and on a half-dead connection.
+ */
+export class StandInReads {
+  readonly #clock: Clock;
+  readonly #read: (signal: AbortSignal) => Promise<LeaseOutcome>;
+  readonly #stopping = new AbortController();
+  /** Undefined while the watch owes nothing. */
+  #cancel: (() => void) | undefined;
+  #since = 0;
+
+  constructor(clock: Clock, read: (signal: AbortSignal) => Promise<LeaseOutcome>) {
+    this.#clock = clock;
+    this.#read = read;
+  }
+
+  /** The watch still has to report a state. */
+  owed(isNews: boolean): void {
+    if (isNews || !this.#cancel) this.#since = this.#clock.now();
+    if (!this.#cancel && !this.#stopping.signal.aborted) this.#wait(STEPS);
+  }
+
+  /** The watch has reported the latest known state. */
+  settled(): void {
+    this.#cancel?.();
+    this.#cancel = undefined;
+  }
+
+  stop(): void {
+    this.#stopping.abort();
+    this.settled();
+  }
+
+  #wait(steps: number): void {
+    this.#cancel = this.#clock.schedule(PATIENCE_MS / STEPS, () => {
+      if (steps > 1) this.#wait(steps - 1);
+      else void this.#look();
+    });
+  }
+
+  async #look(): Promise<void> {
+    const turn = this.#cancel;
+    const outcome = await this.#read(this.#stopping.signal);
+    // The watch was settled meanwhile, and may be late again.
+    if (this.#cancel !== turn) return;
+    const rest = (this.#clock.now() - this.#since) * PART_OF_REST;
+    const pause = Math.min(LONGEST_PAUSE_MS, Math.max(SHORTEST_PAUSE_MS, rest));
+    const asked = outcome.kind === 'done' ? 0 : (outcome.retryAfter ?? 0);
+    this.#cancel = this.#clock.schedule(Math.max(pause, asked), () => void this.#look());
+  }
+}

@@ -1,0 +1,34 @@
+import type { Clock } from '../../util/clock.ts';
+import type { Outcome } from '../outcome.ts';
+import { guardSaysEmpty } from '../principal.ts';
+import { microTime, type Lease } from '../../protocol/lease.ts';
+import type { LockRecord } from '../../protocol/record.ts';
+import { emptiedLease, settledLease, type RecordChange } from '../../protocol/settle.ts';
+import type { LeaseApi } from './lease-api.ts';
+
+interface Written {
+  readonly outcome: Outcome<unknown>;
+  /** The record as a PUT has left it. Before a deletion, that is the empty record which the guard wants to see. */
+  readonly lease: Lease | undefined;
+}
+
+/** Writes what `settle` has decided, by compare-and-swap: the changed record, or its deletion. */
+export async function writeRecord(
+  { api, clock }: { readonly api: LeaseApi; readonly clock: Clock },
+  record: LockRecord,
+  change: RecordChange,
+  fieldManager?: string,
+): Promise<Written> {
+  if (change.action === 'delete') {
+    const outcome = await api.remove(record.lease);
+    const mustEmpty = outcome.kind === 'refused' && guardSaysEmpty(outcome.message);
+    if (!mustEmpty) return { outcome, lease: undefined };
+  }
+  const now = microTime(clock.wall());
+  const next =
+    change.action === 'delete' ? emptiedLease(record, now) : settledLease(record, change, now);
+  const outcome = await api.replace(next, fieldManager === undefined ? {} : { fieldManager });
+  if (outcome.kind !== 'done') return { outcome, lease: undefined };
+  const lease = outcome.body;
+  return { outcome: change.action === 'delete' ? await api.remove(lease) : outcome, lease };
+}

@@ -1,0 +1,135 @@
+import type { IncomingMessage } from 'node:http';
+import { Duplex } from 'node:stream';
+import { WebSocket } from 'ws';
+import { asError, isError } from '../util/errors.ts';
+import { readAnswer } from './transport/response.ts';
+import type { Cluster } from './cluster.ts';
+import { Endpoint } from './transport/endpoint.ts';
+import { unanswered, type Outcome } from './outcome.ts';
+import { readBody } from './transport/read-body.ts';
+import { Sockets } from './transport/sockets.ts';
+
+/** Every API server and kubelet knows this protocol, also those with which kubectl uses a newer one. */
+const PROTOCOL = 'v4.channel.k8s.io';
+/** The first byte of each message. The kubelet explains on the second channel why it cannot forward. */
+const DATA = 0;
+const ERROR = 1;
+/** Each channel begins with the number of the port. */
+const PORT_BYTES = 2;
+const DEADLINE_MS = 8_000;
+const MOST_ERROR_BYTES = 500;
+
+interface PodPort {
+  readonly namespace: string;
+  readonly pod: string;
+  readonly port: number;
+}
+
+/**
+ * Connects to a port of a Pod through the API server, as `kubectl port-forward` does. Sends one GET, which becomes a
+ * WebSocket. Never rejects. The stream fails if nobody listens at the port.
+ *
+ * @param signal - ends the connection
+ */
+export async function forwardPort(
+  { access, clock }: Pick<Cluster, 'access' | 'clock'>,
+  { namespace, pod, port }: PodPort,
+  signal: AbortSignal,
+): Promise<Outcome<Duplex>> {
+  const until = clock.now() + DEADLINE_MS;
+  const endpoint = new Endpoint(access, clock);
+  const resource = `/api/v1/namespaces/${namespace}/pods/${pod}/portforward`;
+  const url = new URL(endpoint.path(resource, `ports=${String(port)}`), access.server);
+  const sockets = new Sockets(access, clock);
+  const upgrade = async (refused: boolean): Promise<Outcome<Duplex>> => {
+    const headers = await endpoint.headers(refused, until - clock.now(), signal);
+    if (isError(headers)) return unanswered(headers);
+    const socket = new WebSocket(url, PROTOCOL, {
+      // The API server refuses any other type for a connection. A header with several values is a list, which the types of
+      // ws do not know.
+      headers: { ...(headers as Record<string, string>), accept: '*/*' },
+      agent: sockets.agent('requests'),
+      handshakeTimeout: Math.max(1, until - clock.now()),
+      perMessageDeflate: false,
+    });
+    return opened(socket, signal);
+  };
+  try {
+    const outcome = await upgrade(false);
+    return outcome.kind === 'refused' && outcome.status === 401 ? await upgrade(true) : outcome;
+  } catch (error) {
+    // Such as a certificate that OpenSSL cannot read.
+    return unanswered(asError(error));
+  } finally {
+    // The connection has left them if it has become a WebSocket.
+    sockets.close();
+  }
+}
+
+function opened(socket: WebSocket, signal: AbortSignal): Promise<Outcome<Duplex>> {
+  const end = (): void => socket.terminate();
+  signal.addEventListener('abort', end, { once: true });
+  socket.once('close', () => signal.removeEventListener('abort', end));
+  if (signal.aborted) end();
+  return new Promise((resolve) => {
+    // Also after it has opened, when the event `close` follows.
+    socket.on('error', (error) => resolve(unanswered(error)));
+    socket.once('open', () => {
+      resolve({ kind: 'done', body: streamOf(socket), serverTime: undefined });
+    });
+    socket.once('unexpected-response', (_, response) => {
+      void refusal(response).then((outcome) => {
+        resolve(outcome);
+        end();
+      });
+    });
+  });
+}
+
+async function refusal(response: IncomingMessage): Promise<Outcome<Duplex>> {
+  const bytes = await readBody(response);
+  if (isError(bytes)) return unanswered(bytes);
+  const outcome = readAnswer<Duplex>(response.statusCode ?? 0, response.headers, bytes);
+  return outcome.kind === 'done' ? unanswered(new Error('the answer is no WebSocket')) : outcome;
+}
+
+/** What the port sends and gets. */
+function streamOf(socket: WebSocket): Duplex {
+  const stream = new Duplex({
+    allowHalfOpen: false,
+    read: () => socket.resume(),
+    write: (bytes: Buffer, _, done) => {
+      // In one message: some servers do not put the parts of one together.
+      socket.send(Buffer.concat([Buffer.of(DATA), bytes]), (error) => {
+        // The kubelet has said why it closes the connection.
+        done(error && problem !== '' ? new Error(problem) : error);
+      });
+    },
+    final: (done) => {
+      socket.close();
+      done();
+    },
+    destroy: (error, done) => {
+      socket.terminate();
+      done(error);
+    },
+  });
+  /** Of the number of the port, by channel. */
+  const unread = [PORT_BYTES, PORT_BYTES];
+  let problem = '';
+  socket.on('message', (message: Buffer) => {
+    const [channel] = message;
+    if (channel !== DATA && channel !== ERROR) return;
+    const left = unread[channel] ?? 0;
+    const skipped = Math.min(left, message.length - 1);
+    unread[channel] = left - skipped;
+    const bytes = message.subarray(1 + skipped);
+    if (channel === ERROR) problem += bytes.toString('utf8', 0, MOST_ERROR_BYTES - problem.length);
+    else if (bytes.length > 0 && !stream.push(bytes)) socket.pause();
+  });
+  socket.once('close', () => {
+    if (problem === '') stream.push(null);
+    else stream.destroy(new Error(problem));
+  });
+  return stream;
+}

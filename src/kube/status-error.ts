@@ -1,0 +1,121 @@
+import { LeaseholdError, isLeaseholdError, textOf } from '../util/errors.ts';
+import { isRedirect } from './transport/response.ts';
+import { guardRefuses, guardSaysWait } from './principal.ts';
+import {
+  isMissing,
+  type Done,
+  type Failure,
+  type Outcome,
+  type Refused,
+  type Unknown,
+} from './outcome.ts';
+
+const RULE_FOR_LEASES =
+  'apiGroups ["coordination.k8s.io"], resources ["leases"], verbs ["get", "watch", "create", "update", "patch", "delete"]';
+
+/**
+ * The error for a failed request.
+ *
+ * @param action - what was tried, such as `create Lease invoices in namespace default`
+ * @param permission - the rule of a Role that permits it
+ */
+export function errorOf(
+  outcome: Exclude<Outcome<unknown>, { kind: 'done' }>,
+  action: string,
+  permission = RULE_FOR_LEASES,
+): LeaseholdError {
+  if (outcome.kind === 'refused') return refusal(outcome, action, permission);
+  const message = `cannot ${action}: ${explainUnknown(outcome)}`;
+  return new LeaseholdError('API_UNREACHABLE', message, { cause: outcome.error });
+}
+
+/** Whether a request failed because the credentials were rejected, or because a plugin returned none. */
+export function needsLogin(failure: Failure): boolean {
+  if (failure.status === 401) return true;
+  return failure.kind === 'unknown' && isLeaseholdError(failure.error, 'CONFIGURATION');
+}
+
+function explainUnknown({ error, status }: Unknown): string {
+  // The request was not sent, and the error already says what is wrong with the credentials.
+  if (isLeaseholdError(error, 'CONFIGURATION')) return error.message;
+  if (status === 401) {
+    return `a gateway in front of the API server does not accept the credentials (${textOf(error)}); log in again`;
+  }
+  if (isRedirect(status)) {
+    return `leasehold does not follow redirects (${textOf(error)}); check the address of the API server, or log in again if that is a login page`;
+  }
+  return `the API server did not answer (${textOf(error)}); check its address and the network`;
+}
+
+/**
+ * The answer to a GET that has found its object; undefined if there is none.
+ *
+ * @param what - for the message, such as `lock invoices`
+ * @throws LeaseholdError if it could not be read
+ */
+export function foundBy<T>(read: Outcome<T>, what: string): Done<T> | undefined {
+  if (read.kind === 'done') return read;
+  if (isMissing(read)) return undefined;
+  throw errorOf(read, `read ${what}`);
+}
+
+function refusal(refused: Refused, action: string, permission: string): LeaseholdError {
+  const answer = `${String(refused.status)}${refused.reason === '' ? '' : ` ${refused.reason}`}: ${refused.message}`;
+  if (refused.status === 401) {
+    return new LeaseholdError(
+      'UNAUTHORIZED',
+      `cannot ${action}: the API server does not accept the credentials (${answer}); log in again, or check the token or certificate and that the Pod still exists`,
+    );
+  }
+  if (refused.causes.some((cause) => cause.reason === 'NamespaceTerminating')) {
+    return new LeaseholdError(
+      'NAMESPACE_TERMINATING',
+      `cannot ${action}: the namespace is being deleted (${answer})`,
+    );
+  }
+  if (guardSaysWait(refused.message)) {
+    return new LeaseholdError(
+      'FORBIDDEN',
+      `cannot ${action}: the guard of the namespace refuses for now (${answer}); wait for what the message names, or act at once with the verb steal (docs/guard.md)`,
+    );
+  }
+  if (guardRefuses(refused.message)) {
+    return new LeaseholdError(
+      'FORBIDDEN',
+      `cannot ${action}: the guard of the namespace refuses (${answer}); the message says which rule, docs/guard.md what it asks for`,
+    );
+  }
+  const rule = `bind a Role with ${permission}`;
+  if (refused.mayPass) {
+    return new LeaseholdError(
+      'FORBIDDEN',
+      `cannot ${action}: not permitted for now (${answer}); ${rule}; or wait, if the API server has just started: it may not know its roles yet`,
+    );
+  }
+  if (refused.status === 403) {
+    return new LeaseholdError('FORBIDDEN', `cannot ${action}: not permitted (${answer}); ${rule}`);
+  }
+  if (refused.status === 404 && /namespaces? /.test(refused.message)) {
+    return new LeaseholdError(
+      'NAMESPACE_NOT_FOUND',
+      `cannot ${action}: the namespace does not exist (${answer}); create it or name another`,
+    );
+  }
+  return new LeaseholdError('API_ERROR', `cannot ${action}: the API server refused (${answer})`);
+}
+
+/** The guard counts whole seconds: asked sooner, it says the same. */
+const GUARD_WAIT_MS = 1_000;
+
+/** How long to leave the server alone before trying again: milliseconds. */
+export function retryAfterOf(outcome: Exclude<Outcome<unknown>, { kind: 'done' }>): number {
+  const asked = outcome.retryAfter ?? 0;
+  const isGuard = outcome.kind === 'refused' && guardSaysWait(outcome.message);
+  return isGuard ? Math.max(GUARD_WAIT_MS, asked) : asked;
+}
+
+/** Whether trying again may help: busy server, credentials being replaced, or the guard says later. */
+export function isTemporary(outcome: Exclude<Outcome<unknown>, { kind: 'done' }>): boolean {
+  if (outcome.kind === 'unknown' || outcome.status === 429 || outcome.status === 401) return true;
+  return outcome.status === 403 && guardSaysWait(outcome.message);
+}

@@ -1,0 +1,98 @@
+import { isAborted } from '../../util/abort.ts';
+import { pause, type Clock, type Random } from '../../util/clock.ts';
+import type { Failure } from '../outcome.ts';
+import type { WatchStream } from '../informer/watch-stream.ts';
+
+export const OPEN_DEADLINE_MS = 10_000;
+/** A connection is dead if the server has not ended the watch this long after its lifetime. */
+export const LATE_END_MS = 10_000;
+const FIRST_BACKOFF_MS = 20;
+const MOST_BACKOFF_MS = 5_000;
+
+export interface Ending {
+  /** Undefined if it ended in order. */
+  readonly failure: Failure | undefined;
+  /** Another way to open the watch is tried, without a pause. */
+  readonly isAtOnce?: boolean;
+}
+
+/**
+ * Keeps a watch connected until `signal` aborts. The pauses between connections grow, also if they end in order, as a
+ * server may end every watch at once. A connection that lasts for 5 seconds resets the pause.
+ *
+ * @param connect - opens one connection, and resolves when it has ended
+ * @param mostForbidden - the longest pause if a permission is missing: milliseconds
+ */
+export async function keepConnected(
+  { clock, random }: { readonly clock: Clock; readonly random: Random },
+  connect: () => Promise<Ending>,
+  signal: AbortSignal,
+  mostForbidden = MOST_BACKOFF_MS,
+): Promise<void> {
+  let backoff = FIRST_BACKOFF_MS;
+  while (!isAborted(signal)) {
+    const startedAt = clock.now();
+    const { failure, isAtOnce = false } = await connect();
+    if (isAtOnce) continue;
+    if (clock.now() - startedAt > MOST_BACKOFF_MS) backoff = FIRST_BACKOFF_MS;
+    const isForbidden = failure?.kind === 'refused' && failure.status === 403;
+    backoff = Math.min(isForbidden ? mostForbidden : MOST_BACKOFF_MS, backoff);
+    await pause(clock, failure?.retryAfter ?? backoff * (0.5 + random()), signal);
+    backoff *= 2;
+  }
+}
+
+export interface ConnectionReader<End> {
+  /** How much longer the server may be silent: milliseconds. */
+  patience(): number;
+  /** Returns how the connection ends, if these bytes end it. Errors go to `broken`. */
+  read(bytes: Buffer): End | undefined;
+  broken(error: unknown): End;
+  silent(): End;
+  /** The stream has ended: in order if there is no error. */
+  ended(error: Error | undefined): End;
+}
+
+/** Reads one connection until it ends, `signal` aborts, or `end` is called. */
+export function readConnection<End>(
+  stream: WatchStream,
+  clock: Clock,
+  reader: ConnectionReader<End>,
+  signal: AbortSignal,
+): { readonly ended: Promise<End>; readonly end: (ending: End) => void } {
+  const { promise: ended, resolve } = Promise.withResolvers<End>();
+  let isOver = false;
+  let cancelSilence = (): void => undefined;
+  const end = (ending: End): void => {
+    if (isOver) return;
+    isOver = true;
+    cancelSilence();
+    signal.removeEventListener('abort', stop);
+    stream.close();
+    resolve(ending);
+  };
+  const stop = (): void => end(reader.ended(new Error('stopped')));
+  const heard = (): void => {
+    cancelSilence();
+    cancelSilence = clock.schedule(reader.patience(), () => end(reader.silent()));
+  };
+  signal.addEventListener('abort', stop, { once: true });
+  heard();
+  if (signal.aborted) stop();
+  stream.read(
+    (bytes) => {
+      if (isOver) return;
+      heard();
+      try {
+        const ending = reader.read(bytes);
+        if (ending !== undefined) end(ending);
+      } catch (error) {
+        end(reader.broken(error));
+      }
+    },
+    (error) => {
+      if (!isOver) end(reader.ended(error));
+    },
+  );
+  return { ended, end };
+}

@@ -1,0 +1,86 @@
+import { unlessThrown } from '../../util/errors.ts';
+import { isObject } from '../../util/json-fields.ts';
+import type { AnswerHeaders } from './answer-reader.ts';
+import type { Outcome, Refused } from '../outcome.ts';
+
+interface StatusBody {
+  kind?: unknown;
+  message?: unknown;
+  reason?: unknown;
+  details?: { causes?: unknown } | null;
+}
+
+/** Limits messages for people. Those of the guard are shorter. */
+const MOST_MESSAGE_CHARACTERS = 4_096;
+/** API servers ask for a few seconds. A longer pause would cost every session. */
+const MOST_RETRY_AFTER_MS = 60_000;
+const MAX_LOCATION_CHARACTERS = 300;
+/** Enough for the list of checks that `/readyz` returns, which has about 2 KiB. */
+const MAX_TEXT_BYTES = 16_384;
+
+/**
+ * Reads the outcome of a request from its HTTP answer. Only refusals of the API server itself count, as the 404 of a proxy
+ * does not prove that a Lease is missing. They are `Status` objects, except for 429.
+ */
+export function readAnswer<T>(status: number, headers: AnswerHeaders, bytes: Buffer): Outcome<T> {
+  const retryAfter = retryAfterOf(headers);
+  const body = unlessThrown((): unknown => JSON.parse(bytes.toString('utf8')));
+  if (status >= 200 && status < 300 && isObject(body)) {
+    const date = Date.parse(headers.date ?? '');
+    const serverTime = Number.isNaN(date) ? undefined : date;
+    return { kind: 'done', body: body as T, status, serverTime };
+  }
+  const answer = isObject(body) ? (body as StatusBody) : {};
+  const isStatus = answer.kind === 'Status';
+  if (status === 429 || (status >= 400 && status < 500 && isStatus)) {
+    return {
+      kind: 'refused',
+      status,
+      reason: typeof answer.reason === 'string' ? answer.reason : '',
+      message: messageOf(answer) ?? bytes.toString('utf8', 0, 200),
+      causes: causesOf(answer),
+      retryAfter,
+    };
+  }
+  let what = isStatus
+    ? (messageOf(answer) ?? 'without a message')
+    : `an answer that is not of a Kubernetes API server: ${bytes.toString('utf8', 0, 100).trim()}`;
+  if (isRedirect(status)) what = `a redirect ${redirectTarget(headers)}`;
+  return {
+    kind: 'unknown',
+    sent: true,
+    status,
+    ...(status === 500 && !isStatus ? { text: bytes.toString('utf8', 0, MAX_TEXT_BYTES) } : {}),
+    error: new Error(`HTTP ${String(status)}, ${what}`),
+    retryAfter,
+  };
+}
+
+export function isRedirect(status: number | undefined): boolean {
+  return status !== undefined && status >= 300 && status < 400;
+}
+
+/** Omits the query and the user info: login pages put secrets there, and values that differ in every response. */
+function redirectTarget({ location = '' }: AnswerHeaders): string {
+  const target = location
+    .replace(/[?#].*/s, '')
+    .replace(/\/\/[^/]*@/, '//')
+    .replace(/[^\x21-\x7e]/g, '?')
+    .slice(0, MAX_LOCATION_CHARACTERS);
+  return target === '' ? 'without a Location' : `to ${target}`;
+}
+
+function messageOf({ message }: StatusBody): string | undefined {
+  return typeof message === 'string' ? message.slice(0, MOST_MESSAGE_CHARACTERS) : undefined;
+}
+
+function causesOf({ details }: StatusBody): Refused['causes'] {
+  return Array.isArray(details?.causes) ? details.causes.filter(isObject) : [];
+}
+
+/** The pause that the server asks for: milliseconds. The API server sends whole seconds, never a date. */
+function retryAfterOf(headers: AnswerHeaders): number | undefined {
+  const text = headers['retry-after'] ?? '';
+  if (!/^[0-9]+$/.test(text) || Number(text) === 0) return undefined;
+  return Math.min(MOST_RETRY_AFTER_MS, Number(text) * 1_000);
+}

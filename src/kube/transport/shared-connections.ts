@@ -1,0 +1,179 @@
+import type { ClientHttp2Session, ClientHttp2Stream } from 'node:http2';
+import { asError } from '../../util/errors.ts';
+import type { Duplex } from 'node:stream';
+import type { TLSSocket } from 'node:tls';
+import { builtins } from '../../util/builtins.ts';
+import type { Clock } from '../../util/clock.ts';
+import type { Endpoint, RequestHeaders } from './endpoint.ts';
+import { secureContextOf, type ClusterAccess } from './sockets.ts';
+
+/** A connection that does not answer a ping within this time is dead. */
+const PING_EVERY_MS = 15_000;
+const CONNECT_DEADLINE_MS = 10_000;
+/** The error of servers that negotiate a protocol but do not support HTTP/2. */
+const NO_COMMON_PROTOCOL = 'ERR_SSL_TLSV1_ALERT_NO_APPLICATION_PROTOCOL';
+
+interface Connection {
+  readonly session: ClientHttp2Session;
+  /** The TLS settings of the connection. When they change, it gets no more streams, as its certificate may expire. */
+  readonly tls: ClusterAccess['tls'];
+  /** Whether the server has said how many streams it accepts. */
+  isReady: boolean;
+  streams: number;
+}
+
+/** HTTP/2 connections to one API server. Each carries as many streams as the server allows. */
+export class SharedConnections {
+  readonly #access: ClusterAccess;
+  readonly #endpoint: Endpoint;
+  readonly #clock: Clock;
+  readonly #connections = new Set<Connection>();
+  #connecting: Promise<Connection | undefined> | undefined;
+  #supported: boolean;
+
+  constructor(access: ClusterAccess, endpoint: Endpoint, clock: Clock) {
+    this.#access = access;
+    this.#endpoint = endpoint;
+    this.#clock = clock;
+    this.#supported = endpoint.secure;
+  }
+
+  /**
+   * Starts a GET, which may still fail. Returns an Error if there is no connection, and undefined if the server or a proxy
+   * does not support HTTP/2.
+   */
+  async get(path: string, headers: RequestHeaders): Promise<ClientHttp2Stream | Error | undefined> {
+    const connection = await this.#reserve();
+    if (!connection) {
+      return this.#supported ? new Error('the API server cannot be reached') : undefined;
+    }
+    try {
+      const stream = connection.session.request(
+        { ':method': 'GET', ':path': path, ...headers },
+        { endStream: true },
+      );
+      stream.once('close', () => {
+        connection.streams -= 1;
+      });
+      return stream;
+    } catch (error) {
+      // The connection was just closed.
+      connection.streams -= 1;
+      return asError(error);
+    }
+  }
+
+  close(): void {
+    this.#supported = false;
+    for (const { session } of this.#connections) session.destroy();
+  }
+
+  /** Finds a connection with room for a stream and reserves it at once, as a thousand calls may come together. */
+  async #reserve(): Promise<Connection | undefined> {
+    for (;;) {
+      if (!this.#supported) return undefined;
+      const { tls } = this.#access;
+      for (const connection of this.#connections) {
+        if (connection.tls !== tls || !hasRoom(connection)) continue;
+        connection.streams += 1;
+        return connection;
+      }
+      this.#connecting ??= this.#connect().finally(() => {
+        this.#connecting = undefined;
+      });
+      if (!(await this.#connecting)) return undefined;
+    }
+  }
+
+  async #connect(): Promise<Connection | undefined> {
+    const { tls } = this.#access;
+    const socket = await this.#handshake(tls);
+    if (!socket || !this.#supported) {
+      socket?.destroy();
+      return undefined;
+    }
+    const session = builtins.http2.connect(this.#access.server, { createConnection: () => socket });
+    // Each stream reports the error, too.
+    session.on('error', () => undefined);
+    const connection: Connection = { session, tls, isReady: false, streams: 0 };
+    this.#connections.add(connection);
+    session.once('close', () => this.#connections.delete(connection));
+    this.#keepAlive(connection);
+    const isReady = await new Promise<boolean>((resolve) => {
+      session.once('remoteSettings', () => resolve(true));
+      session.once('close', () => resolve(false));
+    });
+    connection.isReady = isReady;
+    return isReady ? connection : undefined;
+  }
+
+  #handshake(tls: ClusterAccess['tls']): Promise<TLSSocket | undefined> {
+    const options = {
+      ...this.#endpoint.address,
+      ...tls,
+      secureContext: secureContextOf(tls),
+      ALPNProtocols: ['h2'],
+    };
+    // It may connect through a proxy. It does not keep this connection.
+    const agent = this.#access.agent?.(options) ?? new builtins.https.Agent(options);
+    return new Promise((resolve) => {
+      let giveUp = (): void => agent.destroy();
+      const cancel = this.#clock.schedule(CONNECT_DEADLINE_MS, () => giveUp());
+      const settle = (result: TLSSocket | undefined): void => {
+        cancel();
+        resolve(result);
+      };
+      const onCreated = (failure: Error | null, socket: Duplex): void => {
+        if (failure || !(socket instanceof builtins.tls.TLSSocket)) {
+          settle(undefined);
+          return;
+        }
+        giveUp = () => socket.destroy();
+        socket.on('error', (error: NodeJS.ErrnoException) => {
+          if (error.code === NO_COMMON_PROTOCOL) this.#supported = false;
+        });
+        socket.once('close', () => settle(undefined));
+        socket.once('secureConnect', () => {
+          if (socket.alpnProtocol === 'h2') {
+            settle(socket);
+            return;
+          }
+          this.#supported = false;
+          socket.destroy();
+        });
+      };
+      const created = agent.createConnection(options, onCreated);
+      if (created) onCreated(null, created);
+    });
+  }
+
+  /** Ends the connection if it does not answer, or if nobody uses it. */
+  #keepAlive(connection: Connection): void {
+    const { session } = connection;
+    let isAnswered = true;
+    const beat = (): void => {
+      if (session.destroyed) return;
+      if (!connection.isReady) {
+        // The server has not answered at all.
+        session.destroy();
+      } else if (connection.streams === 0) {
+        session.close();
+      } else if (!isAnswered) {
+        session.destroy(new Error('the connection is dead: it did not answer a ping'));
+      } else {
+        isAnswered = false;
+        session.ping(() => {
+          isAnswered = true;
+        });
+        cancel = this.#clock.schedule(PING_EVERY_MS, beat);
+      }
+    };
+    let cancel = this.#clock.schedule(PING_EVERY_MS, beat);
+    session.once('close', () => cancel());
+  }
+}
+
+function hasRoom({ session, isReady, streams }: Connection): boolean {
+  if (!isReady || session.closed || session.destroyed) return false;
+  return streams < (session.remoteSettings.maxConcurrentStreams ?? Number.POSITIVE_INFINITY);
+}

@@ -1,0 +1,159 @@
+import { existsSync } from 'node:fs';
+import type { ClientRequest, Agent as HttpAgent } from 'node:http';
+import type { AgentOptions } from 'node:https';
+import type { SecureContext } from 'node:tls';
+import { builtins } from '../../util/builtins.ts';
+import { inBackground, type Clock } from '../../util/clock.ts';
+
+/** How to reach and authenticate to one API server. */
+export interface ClusterAccess {
+  /** Such as `https://10.0.0.1:443`, possibly with a path. */
+  readonly server: string;
+  readonly namespace: string;
+  /** Where the configuration comes from, for messages: `the service account of this Pod`, or the path of a kubeconfig. */
+  readonly source: string;
+  /** The current settings: the same object until any of them changes. Read before each request. */
+  readonly tls: AgentOptions;
+  /** Sent with every request: impersonation. */
+  readonly headers?: Readonly<Record<string, string | string[]>>;
+  /** Creates an agent that connects through a proxy; absent if there is no proxy. */
+  agent?(options: AgentOptions): HttpAgent;
+  /** Headers for a proxy that forwards requests by their full address; absent otherwise. */
+  readonly forwarding?: Readonly<Record<string, string>>;
+  /**
+   * The `Authorization` header, if any. Called before each request, so it has to cache.
+   *
+   * @param refused - whether the server has refused the last one (401), so that it must be read again
+   */
+  authorization(refused: boolean): string | undefined | Promise<string | undefined>;
+  /** Called after each successful request, which shows that the credentials work. */
+  onAccepted?(): void;
+}
+
+/**
+ * What a connection is used for. Each lane has its own sockets, so that a thousand lock requests do not delay a renewal.
+ */
+export type Lane = 'requests' | 'heartbeats' | 'watches';
+
+export const MOST_SOCKETS: Record<Lane, number> = {
+  requests: 16,
+  heartbeats: 4,
+  watches: Number.POSITIVE_INFINITY,
+};
+
+/** Shorter than the minutes after which API servers and load balancers drop idle connections. */
+export const IDLE_SOCKET_MS = 55_000;
+export const TCP_KEEP_ALIVE_MS = 15_000;
+
+/** Node's agents have this method, and its types lack it. */
+interface Queue {
+  addRequest(request: ClientRequest, options: object): void;
+}
+
+/** The keep-alive sockets to one API server. It creates new ones when the TLS settings change. */
+export class Sockets {
+  readonly #agents = new Map<Lane, HttpAgent>();
+  /** Agents of the previous settings, whose requests may still end. */
+  #former: readonly HttpAgent[] = [];
+  readonly #access: ClusterAccess;
+  readonly #clock: Clock;
+  #tls: AgentOptions;
+
+  constructor(access: ClusterAccess, clock: Clock) {
+    this.#access = access;
+    this.#clock = clock;
+    this.#tls = access.tls;
+  }
+
+  agent(lane: Lane): HttpAgent {
+    const { tls } = this.#access;
+    if (tls !== this.#tls) this.#change(tls);
+    let agent = this.#agents.get(lane);
+    if (!agent) {
+      agent = this.#outliving(this.#create(lane));
+      this.#agents.set(lane, agent);
+    }
+    return agent;
+  }
+
+  /** Drops idle sockets. Call it after a timeout, as they are probably dead, too. */
+  dropIdle(lane: Lane): void {
+    const agent = this.#agents.get(lane);
+    if (agent) dropIdle(agent);
+  }
+
+  close(): void {
+    for (const agent of [...this.#former, ...this.#agents.values()]) agent.destroy();
+    this.#agents.clear();
+  }
+
+  #change(tls: AgentOptions): void {
+    for (const agent of this.#former) agent.destroy();
+    this.#former = [...this.#agents.values()];
+    for (const agent of this.#former) dropIdle(agent);
+    this.#agents.clear();
+    this.#tls = tls;
+  }
+
+  /** Its sockets serve many calls, and would keep the async context of one. */
+  #outliving(agent: HttpAgent & Partial<Queue>): HttpAgent {
+    const add = agent.addRequest?.bind(agent);
+    if (add) {
+      agent.addRequest = (request, options) =>
+        inBackground(this.#clock, () => add(request, options));
+    }
+    return agent;
+  }
+
+  #create(lane: Lane): HttpAgent {
+    const maxSockets = MOST_SOCKETS[lane];
+    const isSecure = this.#access.server.startsWith('https:');
+    const options: AgentOptions & { highWaterMark?: number } = {
+      ...this.#tls,
+      ...(isSecure ? { secureContext: secureContextOf(this.#tls) } : {}),
+      // A paused watch then reads only one more chunk from the kernel.
+      ...(lane === 'watches' ? { highWaterMark: 1 } : {}),
+      keepAlive: true,
+      keepAliveMsecs: TCP_KEEP_ALIVE_MS,
+      maxSockets,
+      maxFreeSockets: maxSockets,
+      scheduling: 'lifo',
+      timeout: IDLE_SOCKET_MS,
+    };
+    if (this.#access.agent) return this.#access.agent(options);
+    return isSecure ? new builtins.https.Agent(options) : new builtins.http.Agent({ ...options });
+  }
+}
+
+function dropIdle({ freeSockets }: HttpAgent): void {
+  for (const sockets of Object.values(freeSockets)) sockets?.forEach((socket) => socket.destroy());
+}
+
+const contexts = new WeakMap<AgentOptions, SecureContext>();
+
+/**
+ * The context that all connections with these settings share, so that the certificates are parsed only once. Without a
+ * certificate authority in the settings, those of Node and of the operating system are trusted.
+ */
+export function secureContextOf(tls: AgentOptions): SecureContext {
+  const known = contexts.get(tls);
+  if (known) return known;
+  const needsAuthorities = tls.ca === undefined && tls.rejectUnauthorized !== false;
+  const context = builtins.tls.createSecureContext(
+    needsAuthorities ? { ...tls, ca: publicAuthorities() } : tls,
+  );
+  contexts.set(tls, context);
+  return context;
+}
+
+/** The certificate authorities of Node and of the operating system, as PEM. Takes about 50 ms. */
+export function publicAuthorities(): string[] {
+  const system = hasSystemStore() ? builtins.tls.getCACertificates('system') : [];
+  return [...new Set([...builtins.tls.getCACertificates('default'), ...system])];
+}
+
+/** Node prints a warning if Linux has no store, as in many images. */
+function hasSystemStore(): boolean {
+  if (process.platform !== 'linux' || process.env.SSL_CERT_FILE) return true;
+  return existsSync(process.env.SSL_CERT_DIR ?? '/etc/ssl/certs');
+}

@@ -1,0 +1,227 @@
+import { asError, isError } from '../../util/errors.ts';
+import { pause, type Clock } from '../../util/clock.ts';
+import { ProxyConnections } from './proxy-connections.ts';
+import { readAnswer } from './response.ts';
+import type { Answer, AnswerHeaders } from './answer-reader.ts';
+import { MOST_SOCKETS, Sockets, type ClusterAccess, type Lane } from './sockets.ts';
+import { Endpoint, type RequestHeaders } from './endpoint.ts';
+import { unanswered, type Outcome, type Unknown } from '../outcome.ts';
+import { RequestConnections, type Cancel, type HttpRequest } from './request-connections.ts';
+import { Turns } from './turns.ts';
+import { WatchConnections } from './watch-connections.ts';
+import type { WatchStream } from '../informer/watch-stream.ts';
+
+export interface KubeRequest {
+  readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
+  readonly path: string;
+  readonly query?: Readonly<Record<string, string>>;
+  readonly body?: unknown;
+  readonly contentType?: string;
+  /** Milliseconds in all, waits for `Retry-After` included; 10,000 by default. */
+  readonly deadline?: number;
+  readonly signal?: AbortSignal | undefined;
+  readonly lane?: Lane;
+}
+
+export interface Requests {
+  /** Sends one request. Never rejects, whatever the server or the network does. */
+  request<T>(request: KubeRequest): Promise<Outcome<T>>;
+  /**
+   * Opens a watch. Resolves when the server's headers are there; the body then streams until it
+   * ends or {@link WatchStream.close} is called.
+   */
+  openWatch(
+    path: string,
+    query: Readonly<Record<string, string>>,
+    deadline: number,
+    signal: AbortSignal,
+  ): Promise<Outcome<WatchStream>>;
+  close(): void;
+}
+
+const DEFAULT_DEADLINE_MS = 10_000;
+/**
+ * A request that had to wait for its turn is sent only if this much of its time is left, or half of it. A timeout on the way
+ * costs a connection, and leaves a write unknown. In a long queue, every request would end so.
+ */
+const LEAST_LEFT_MS = 1_000;
+
+/**
+ * Sends requests to one API server over keep-alive connections, and returns the outcome of each. It never repeats a write
+ * whose outcome is unknown. It repeats a GET that was lost because an idle connection had been closed.
+ */
+export class Transport implements Requests {
+  /** Called with each warning of the API server, also if it repeats. */
+  onWarning: (text: string) => void = () => undefined;
+  readonly #clock: Clock;
+  readonly #limit: number | undefined;
+  readonly #sockets: Sockets;
+  readonly #turns: Record<Lane, Turns>;
+  readonly #endpoint: Endpoint;
+  readonly #connections: RequestConnections | ProxyConnections;
+  readonly #watches: WatchConnections;
+
+  /** @param limit - milliseconds that a request may take at most, whatever its own deadline */
+  constructor(access: ClusterAccess, clock: Clock, limit?: number) {
+    this.#clock = clock;
+    this.#limit = limit;
+    this.#sockets = new Sockets(access, clock);
+    this.#turns = {
+      requests: new Turns(MOST_SOCKETS.requests, clock),
+      heartbeats: new Turns(MOST_SOCKETS.heartbeats, clock),
+      watches: new Turns(MOST_SOCKETS.watches, clock),
+    };
+    this.#endpoint = new Endpoint(access, clock);
+    this.#connections = access.agent
+      ? new ProxyConnections(this.#endpoint, this.#sockets)
+      : new RequestConnections(access, this.#endpoint, clock);
+    this.#watches = new WatchConnections(access, this.#endpoint, this.#sockets, clock, this.#heed);
+  }
+
+  async request<T>(request: KubeRequest): Promise<Outcome<T>> {
+    const { deadline: own = this.#limit ?? DEFAULT_DEADLINE_MS } = request;
+    const deadline = this.#clock.now() + Math.min(own, this.#limit ?? own);
+    let refusedCredentials = false;
+    let resent = false;
+    for (;;) {
+      const outcome = await this.#inTurn<T>(request, deadline, refusedCredentials);
+      // If the 401 comes from a gateway, the write may have been done.
+      const isRefusal = outcome.kind === 'refused' || request.method === 'GET';
+      if (isRefusal && outcome.status === 401 && !refusedCredentials) {
+        refusedCredentials = true;
+        continue;
+      }
+      if (outcome.kind === 'refused' && outcome.status === 429) {
+        const wait = outcome.retryAfter ?? 1_000;
+        if (this.#clock.now() + wait >= deadline || request.signal?.aborted) return outcome;
+        await pause(this.#clock, wait, request.signal);
+        continue;
+      }
+      if (request.method === 'GET' && isStaleSocket(outcome) && !resent) {
+        resent = true;
+        continue;
+      }
+      return outcome;
+    }
+  }
+
+  openWatch(
+    path: string,
+    query: Readonly<Record<string, string>>,
+    deadline: number,
+    signal: AbortSignal,
+  ): Promise<Outcome<WatchStream>> {
+    return this.#watches.open(path, query, deadline, signal);
+  }
+
+  close(): void {
+    this.#watches.close();
+    this.#connections.close();
+    this.#sockets.close();
+  }
+
+  async #inTurn<T>(
+    request: KubeRequest,
+    deadline: number,
+    refusedCredentials: boolean,
+  ): Promise<Outcome<T>> {
+    const lane = request.lane ?? 'requests';
+    const turns = this.#turns[lane];
+    const isOver = (left: number): boolean => left <= 0 || request.signal?.aborted === true;
+    const given = deadline - this.#clock.now();
+    if (isOver(given)) return notSent('the deadline has passed');
+    const turn = turns.take(given, request.signal);
+    if (!(await turn)) return notSent('the deadline has passed');
+    try {
+      const left = deadline - this.#clock.now();
+      if (isOver(left)) return notSent('the deadline has passed');
+      if (turn !== true && lane === 'requests' && left <= Math.min(LEAST_LEFT_MS, given / 2)) {
+        return notSent('earlier requests of this process took too long');
+      }
+      return await this.#once<T>(request, left, refusedCredentials);
+    } finally {
+      turns.end();
+    }
+  }
+
+  async #once<T>(
+    request: KubeRequest,
+    left: number,
+    refusedCredentials: boolean,
+  ): Promise<Outcome<T>> {
+    const since = this.#clock.now();
+    const headers = await this.#endpoint.headers(refusedCredentials, left, request.signal);
+    if (isError(headers)) return notSent(headers);
+    if (request.signal?.aborted) return notSent('aborted');
+    left -= this.#clock.now() - since;
+    const rendered = this.#render(request, headers, left);
+    // What follows a line break would be another request.
+    if (/[^\x21-\x7e]/.test(rendered.path)) return notSent('the path has an unescaped character');
+    const { promise, resolve } = Promise.withResolvers<Answer | Unknown>();
+    const lane = request.lane ?? 'requests';
+    let cancel: Cancel;
+    try {
+      cancel = this.#connections.send(lane, rendered, resolve);
+    } catch (error) {
+      // Such as a certificate that OpenSSL cannot read.
+      return notSent(asError(error));
+    }
+    const cancelTimer = this.#clock.schedule(left, () => {
+      cancel(new Error('no answer before the deadline'));
+      this.#connections.dropIdle(lane);
+    });
+    const abort = (): void => cancel(new Error('aborted'));
+    request.signal?.addEventListener('abort', abort, { once: true });
+    const answer = await promise;
+    cancelTimer();
+    request.signal?.removeEventListener('abort', abort);
+    if ('kind' in answer) {
+      // A load balancer that closed this connection has probably closed all idle ones.
+      if (isStaleSocket(answer)) this.#connections.dropIdle(lane);
+      return answer;
+    }
+    this.#endpoint.onStatus(answer.status);
+    this.#heed(answer.headers);
+    return readAnswer(answer.status, answer.headers, answer.bytes);
+  }
+
+  #render(request: KubeRequest, headers: RequestHeaders, left: number): HttpRequest {
+    const { method, query, body, contentType = 'application/json' } = request;
+    // Let the server give up no later than we do, so that fewer outcomes are unknown.
+    const timeout = `timeout=${String(Math.max(1, Math.ceil(left)))}ms`;
+    const words = query ? `${new URLSearchParams(query).toString()}&${timeout}` : timeout;
+    return {
+      method,
+      path: this.#endpoint.path(request.path, words),
+      headers,
+      contentType,
+      body: body === undefined ? undefined : JSON.stringify(body),
+    };
+  }
+
+  readonly #heed = ({ warning }: AnswerHeaders): void => {
+    if (warning === undefined) return;
+    for (const text of warningsIn(warning)) this.onWarning(text);
+  };
+}
+
+function notSent(why: string | Error): Unknown {
+  return unanswered(typeof why === 'string' ? new Error(why) : why, false);
+}
+
+/** Whether the server had closed the idle connection just before it was used again. */
+function isStaleSocket(outcome: Outcome<unknown>): boolean {
+  if (outcome.kind !== 'unknown' || !isError(outcome.error)) return false;
+  const error = outcome.error as Error & { code?: string; reused?: boolean };
+  return error.reused === true && (error.code === 'ECONNRESET' || error.code === 'EPIPE');
+}
+
+/** One `Warning` header may have several of them: a code, an agent, and a quoted text. */
+const WARNING = /\d{3} \S+ "((?:[^"\\]|\\.)*)"/g;
+
+/** The texts of a `Warning` header, as Node has read it: it takes the bytes for Latin-1. */
+function warningsIn(header: string): readonly string[] {
+  return Array.from(header.matchAll(WARNING), ([, text = '']) =>
+    Buffer.from(text.replace(/\\(.)/g, '$1'), 'latin1').toString(),
+  );
+}

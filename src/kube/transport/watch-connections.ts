@@ -1,0 +1,163 @@
+import type { IncomingHttpHeaders } from 'node:http';
+import { asError, isError } from '../../util/errors.ts';
+import type { ClientHttp2Stream } from 'node:http2';
+import type { Readable } from 'node:stream';
+import type { Clock } from '../../util/clock.ts';
+import { readAnswer } from './response.ts';
+import type { ClusterAccess, Sockets } from './sockets.ts';
+import type { Endpoint, RequestHeaders } from './endpoint.ts';
+import { unanswered, type Outcome } from '../outcome.ts';
+import { readBody } from './read-body.ts';
+import { SharedConnections } from './shared-connections.ts';
+import { watchStream, type WatchStream } from '../informer/watch-stream.ts';
+
+/**
+ * The first watches have their own connections. While such a watch rests, its events stay in the kernel and do not wake
+ * the process. Further watches share connections, which takes a fifth of the memory.
+ */
+const MOST_OWN_CONNECTIONS = 16;
+
+interface Begun {
+  readonly status: number;
+  readonly headers: IncomingHttpHeaders;
+  readonly body: Readable;
+  /** The stream to pause while the watch rests. */
+  readonly source: { pause(): unknown; resume(): unknown };
+}
+
+/** Ends a request, before or during its answer. */
+type Cancel = (error?: Error) => void;
+
+/** Opens watches: the first ones over HTTP/1.1, further ones over shared HTTP/2 connections. */
+export class WatchConnections {
+  readonly #endpoint: Endpoint;
+  readonly #sockets: Sockets;
+  readonly #clock: Clock;
+  readonly #shared: SharedConnections;
+  readonly #heed: (headers: IncomingHttpHeaders) => void;
+  #own = 0;
+
+  /** @param heed - called with the headers of each answer */
+  constructor(
+    access: ClusterAccess,
+    endpoint: Endpoint,
+    sockets: Sockets,
+    clock: Clock,
+    heed: (headers: IncomingHttpHeaders) => void,
+  ) {
+    this.#heed = heed;
+    this.#endpoint = endpoint;
+    this.#sockets = sockets;
+    this.#clock = clock;
+    this.#shared = new SharedConnections(access, endpoint, clock);
+  }
+
+  /** See {@link Requests.openWatch}. */
+  async open(
+    path: string,
+    query: Readonly<Record<string, string>>,
+    deadline: number,
+    signal: AbortSignal,
+  ): Promise<Outcome<WatchStream>> {
+    const until = this.#clock.now() + deadline;
+    const headers = await this.#endpoint.headers(false, deadline, signal);
+    if (isError(headers)) return unanswered(headers);
+    if (signal.aborted) return unanswered(new Error('aborted'));
+    const target = this.#endpoint.path(path, new URLSearchParams(query).toString());
+    let cancel: Cancel = () => undefined;
+    let failure: Error | undefined;
+    const giveUp = (error: Error): void => {
+      failure = error;
+      cancel(error);
+    };
+    const cancelTimer = this.#clock.schedule(until - this.#clock.now(), () =>
+      giveUp(new Error('no answer before the deadline')),
+    );
+    const abort = (): void => giveUp(new Error('aborted'));
+    signal.addEventListener('abort', abort, { once: true });
+    try {
+      const begun = await this.#begin(target, headers, (how) => {
+        cancel = how;
+        if (failure) how(failure);
+      }).catch(asError);
+      if (isError(begun)) return unanswered(failure ?? begun);
+      this.#endpoint.onStatus(begun.status);
+      this.#heed(begun.headers);
+      if (begun.status === 200) {
+        const stream = watchStream(begun.body, begun.source, () => cancel());
+        return { kind: 'done', body: stream, status: 200, serverTime: undefined };
+      }
+      const outcome = await refusal(begun);
+      // Get new credentials for the next try, which reports any error.
+      if (begun.status === 401) {
+        await this.#endpoint.headers(true, until - this.#clock.now(), signal);
+      }
+      return outcome;
+    } finally {
+      cancelTimer();
+      signal.removeEventListener('abort', abort);
+    }
+  }
+
+  close(): void {
+    this.#shared.close();
+  }
+
+  async #begin(
+    path: string,
+    headers: RequestHeaders,
+    cancelBy: (cancel: Cancel) => void,
+  ): Promise<Begun | Error> {
+    if (this.#own >= MOST_OWN_CONNECTIONS) {
+      const stream = await this.#shared.get(path, headers);
+      if (stream) return isError(stream) ? stream : beginShared(stream, cancelBy);
+    }
+    return this.#beginOwn(path, headers, cancelBy);
+  }
+
+  #beginOwn(
+    path: string,
+    headers: RequestHeaders,
+    cancelBy: (cancel: Cancel) => void,
+  ): Promise<Begun | Error> {
+    const call = this.#endpoint.call('GET', path, headers, this.#sockets.agent('watches'));
+    this.#own += 1;
+    call.once('close', () => {
+      this.#own -= 1;
+    });
+    return new Promise((resolve) => {
+      call.on('error', resolve);
+      // Node reports an unexpected change of protocol (101) without an error.
+      call.on('close', () => resolve(new Error('the connection was closed')));
+      call.on('response', (response) => {
+        const { statusCode: status = 0, headers: answered, socket } = response;
+        resolve({ status, headers: answered, body: response, source: socket });
+      });
+      cancelBy((error) => call.destroy(error));
+      call.end();
+    });
+  }
+}
+
+function beginShared(
+  stream: ClientHttp2Stream,
+  cancelBy: (cancel: Cancel) => void,
+): Promise<Begun | Error> {
+  return new Promise((resolve) => {
+    stream.on('error', resolve);
+    stream.once('close', () => resolve(new Error('the connection was closed')));
+    stream.once('response', (headers) => {
+      const status = headers[':status'] ?? 0;
+      resolve({ status, headers, body: stream, source: stream });
+    });
+    cancelBy((error) => stream.destroy(error));
+  });
+}
+
+async function refusal({ status, headers, body }: Begun): Promise<Outcome<WatchStream>> {
+  const bytes = await readBody(body);
+  if (isError(bytes)) return unanswered(bytes);
+  const outcome = readAnswer<WatchStream>(status, headers, bytes);
+  // An answer with another status than 200 is no watch.
+  return outcome.kind === 'done' ? { ...unanswered(new Error('no watch')), status } : outcome;
+}

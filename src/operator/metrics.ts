@@ -1,0 +1,297 @@
+import { collectDefaultMetrics, Counter, Gauge, Histogram, Registry } from 'prom-client';
+import type { Clock } from '../util/clock.ts';
+import type { Operator } from './operator.ts';
+import type { Report } from './report.ts';
+import { worstTroubles, type IndexedLock } from './lock-index.ts';
+
+/** Seconds: from a handover within milliseconds to a lock that is held for a day. */
+const LONG = [0.01, 0.1, 1, 10, 60, 600, 3_600, 86_400];
+const SHORT = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 15, 60];
+
+/** How often the event loop's delay is measured. The default of 10 ms would keep an idle process busy. */
+const TICK_MS = 250;
+
+/** The metrics of the operator. `docs/metrics.md` explains each one. */
+export class Metrics {
+  readonly registry = new Registry();
+  readonly #clock: Clock;
+  readonly #waits = this.#histogram(
+    'leasehold_lock_wait_seconds',
+    'How long processes waited before they got a lock.',
+    LONG,
+    OF_NAMESPACE,
+  );
+  readonly #holds = this.#histogram(
+    'leasehold_lock_hold_seconds',
+    'How long locks were held.',
+    LONG,
+    OF_NAMESPACE,
+  );
+  readonly #reclaims = this.#counter(
+    'leasehold_reclaims_total',
+    'Sessions that the operator revoked, by the kind of proof.',
+    { proof: ['container-terminated', 'silent'] },
+  );
+  readonly #deathToHolder = this.#histogram(
+    'leasehold_death_to_holder_seconds',
+    "From the end of a container, by its node's clock, to the next holder, by the operator's clock.",
+    SHORT,
+  );
+  readonly #reclaimTime = this.#histogram(
+    'leasehold_reclaim_seconds',
+    'The part of leasehold_death_to_holder_seconds that the operator took, from the proof to the settled lock.',
+    SHORT,
+  );
+  readonly #lost = this.#counter(
+    'leasehold_locks_lost_total',
+    'Locks that holders lost without a release: reclaimed, expired, ended or stolen.',
+    { how: ['reclaimed', 'expired', 'ended', 'stolen'] },
+  );
+  readonly #events = this.#counter(
+    'leasehold_events_total',
+    'Kubernetes Events, by reason and result: written, failed or dropped.',
+    { reason: [], result: [] },
+  );
+  readonly #requests = this.#counter(
+    'leasehold_api_requests_total',
+    'Requests to the API server, by verb and status code; none if no answer came.',
+    { verb: [], code: [] },
+  );
+  readonly #failures = this.#counter(
+    'leasehold_failures_total',
+    'Actions that failed. The operator tries them again.',
+  );
+  readonly #deleted = this.#counter(
+    'leasehold_sessions_deleted_total',
+    'Blank sessions that the operator deleted.',
+  );
+  readonly #released = this.#counter(
+    'leasehold_terms_released_total',
+    'Leases of elections that the operator released because their leader had ended.',
+  );
+  readonly #doubts = this.#counter(
+    'leasehold_doubtful_deaths_total',
+    'Leases whose holder has ended but that must expire, by when the clocks disagreed.',
+    { why: ['beginning', 'renewal', 'end'] },
+  );
+  readonly #labels = this.#counter(
+    'leasehold_leader_label_writes_total',
+    'Labels of leaders that were set on Pods or removed.',
+    { change: ['set', 'removed'] },
+  );
+  readonly #leads: Gauge;
+  /** Namespaces whose histograms exist. */
+  readonly #namespaces = new Set<string>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+    const registers = [this.registry];
+    collectDefaultMetrics({ register: this.registry, eventLoopMonitoringPrecision: TICK_MS });
+    this.#leads = new Gauge({
+      name: 'leasehold_operator_leader',
+      help: '1 while this operator leads.',
+      registers,
+    });
+  }
+
+  /**
+   * @param labels - the values of each label that are known in advance. They start at 0, because Prometheus does not see
+   * the first increase of a series that starts at 1.
+   */
+  #counter(name: string, help: string, labels: Record<string, readonly string[]> = {}): Counter {
+    const labelNames = Object.keys(labels);
+    const counter = new Counter({ name, help, labelNames, registers: [this.registry] });
+    for (const [label, values] of Object.entries(labels)) {
+      for (const value of values) counter.inc({ [label]: value }, 0);
+    }
+    return counter;
+  }
+
+  #histogram(name: string, help: string, buckets: number[], labelNames: string[] = []): Histogram {
+    return new Histogram({ name, help, buckets, labelNames, registers: [this.registry] });
+  }
+
+  readonly countRequest = (verb: string, code: string): void => this.#requests.inc({ verb, code });
+
+  readonly countEvent = (reason: string, result: string): void =>
+    this.#events.inc({ reason, result });
+
+  leads(isLeader: boolean): void {
+    this.#leads.set(isLeader ? 1 : 0);
+  }
+
+  report(report: Report): void {
+    if (report.type === 'revoked') this.#reclaims.inc({ proof: report.by });
+    else if (report.type === 'failed') this.#failures.inc();
+    else if (report.type === 'deleted') this.#deleted.inc();
+    else if (report.type === 'released') this.#released.inc();
+    else if (report.type === 'doubtful') this.#doubts.inc({ why: report.why });
+    else if (report.type === 'leader-label') this.#labels.inc({ change: report.change });
+    else if (report.type === 'lost') this.#lost.inc({ how: report.how });
+    else if (report.type === 'settled' && report.session) {
+      this.#reclaimTime.observe(report.tookMs / 1_000);
+      if (report.held) this.#lost.inc({ how: 'reclaimed' });
+      if (!report.held || !report.proof || report.holders.length === 0) return;
+      const took = this.#clock.wall() - report.proof.finishedAt;
+      // The two times come from clocks of two machines, so the difference may be negative.
+      if (took >= 0) this.#deathToHolder.observe(took / 1_000);
+    }
+  }
+
+  /** Registers the metrics that are computed from the operator's state. */
+  observe(operator: Operator): void {
+    observeState(this.registry, operator, this.#clock);
+    operator.locks.subscribe((_, lock) => {
+      if (lock) this.#beginAtZero(lock.namespace);
+    });
+    operator.turnover.subscribe((turn) => {
+      const milliseconds = turn.type === 'granted' ? turn.waitedMs : turn.heldMs;
+      if (milliseconds === undefined) return;
+      const { namespace } = turn.type === 'granted' ? turn.lock : turn.before;
+      const histogram = turn.type === 'granted' ? this.#waits : this.#holds;
+      histogram.observe(ofNamespace(namespace), milliseconds / 1_000);
+    });
+  }
+
+  /** Prometheus does not see the first wait of a namespace whose histogram starts with it. */
+  #beginAtZero(namespace: string): void {
+    if (this.#namespaces.has(namespace)) return;
+    this.#namespaces.add(namespace);
+    for (const histogram of [this.#waits, this.#holds]) histogram.zero(ofNamespace(namespace));
+  }
+}
+
+/**
+ * Where a lock is. Prometheus may replace `namespace` by that of the operator's Pod, as it does unless `honorLabels` is
+ * set, but not `lock_namespace`.
+ */
+const OF_NAMESPACE = ['namespace', 'lock_namespace'];
+
+function ofNamespace(namespace: string): Readonly<Record<string, string>> {
+  return { namespace, lock_namespace: namespace };
+}
+
+/** A value and its labels. Values with equal labels are added up. */
+type Sample = readonly [labels: Readonly<Record<string, string>>, value: number];
+
+/** The metrics whose values are computed when Prometheus reads them. */
+function observeState(registry: Registry, operator: Operator, clock: Clock): void {
+  const { locks, jobs, pods, stuck, watches } = operator;
+  const computed =
+    (Metric: typeof Gauge | typeof Counter) =>
+    (name: string, help: string, labelNames: string[], read: () => Iterable<Sample>): void => {
+      new Metric({
+        name,
+        help,
+        labelNames,
+        registers: [registry],
+        collect() {
+          this.reset();
+          for (const [labels, value] of read()) this.inc(labels, value);
+        },
+      });
+    };
+  const gauge = computed(Gauge);
+  const counter = computed(Counter);
+  const ofLocks = (name: string, help: string, count: (lock: IndexedLock) => number): void =>
+    gauge(name, help, OF_NAMESPACE, () =>
+      [...locks.all()].map((lock) => [ofNamespace(lock.namespace), count(lock)]),
+    );
+  const ofWatches = (count: (kind: WatchHealth) => number) => (): Sample[] =>
+    healthByKind(watches).map((one) => [{ resource: one.kind }, count(one)]);
+
+  ofLocks('leasehold_locks', 'Locks that are held or waited for.', () => 1);
+  ofLocks('leasehold_holders', 'Attempts that hold a lock.', ({ holders }) => holders.length);
+  ofLocks('leasehold_waiters', 'Attempts that wait for a lock.', ({ queue }) => queue.length);
+  ofLocks('leasehold_unreadable_locks', 'Locks with an unreadable holder.', ({ isUnreadable }) =>
+    isUnreadable ? 1 : 0,
+  );
+  gauge(
+    'leasehold_stuck_waiters',
+    'Queues that do not move, by whether the lock is held, free or unreadable.',
+    [...OF_NAMESPACE, 'lock'],
+    () =>
+      [...stuck.all()].map(({ lock: { namespace, holders, isUnreadable } }) => {
+        const held = holders.length > 0 ? 'held' : 'free';
+        return [{ ...ofNamespace(namespace), lock: isUnreadable ? 'unreadable' : held }, 1];
+      }),
+  );
+  gauge(
+    'leasehold_job_trouble_seconds',
+    'For how long a scheduled job has been late, paused or failing: the longest time in the namespace.',
+    [...OF_NAMESPACE, 'trouble'],
+    () =>
+      [...worstTroubles(jobs.all(), clock.wall())].map(({ namespace, kind, lastsMs }) => {
+        return [{ ...ofNamespace(namespace), trouble: kind }, lastsMs / 1_000];
+      }),
+  );
+  gauge('leasehold_pods', 'Pods that are watched.', [], () => [[{}, pods.size]]);
+  gauge(
+    'leasehold_sessions',
+    'Sessions in the last sweep of the leader: live, silent for over a ttl, or blank.',
+    ['state'],
+    () => Object.entries(operator.sessions.counts).map(([state, sum]) => [{ state }, sum]),
+  );
+  gauge(
+    'leasehold_oldest_session_age_seconds',
+    'The longest time since the last renewal of a session, in the last sweep.',
+    [],
+    () => [[{}, operator.sessions.oldestMs / 1_000]],
+  );
+  gauge(
+    'leasehold_sweep_timestamp_seconds',
+    'When this operator last read all sessions; 0 if it never led.',
+    [],
+    () => [[{}, (operator.sessions.at ?? 0) / 1_000]],
+  );
+  gauge(
+    'leasehold_watch_heard_timestamp_seconds',
+    'When the watch last received something; 0 before. Bookmarks come about once a minute.',
+    ['resource'],
+    ofWatches(({ heardAt }) => heardAt / 1_000),
+  );
+  counter(
+    'leasehold_watch_lists_total',
+    'How often all objects were listed: at the start, and when changes may have been missed.',
+    ['resource'],
+    ofWatches(({ lists }) => lists),
+  );
+  counter(
+    'leasehold_watch_interruptions_total',
+    'How often a watch ended with an error.',
+    ['resource'],
+    ofWatches(({ interruptions }) => interruptions),
+  );
+}
+
+/** What has arrived by one watch, or by all watches of one kind. */
+export interface WatchHealth {
+  /** Pods, or the Leases of locks and jobs. */
+  readonly kind: 'pods' | 'leases';
+  /** When it last received something: milliseconds since the epoch; 0 before. */
+  heardAt: number;
+  /** How often all objects were listed. */
+  lists: number;
+  /** How often a watch ended with an error. */
+  interruptions: number;
+  /** Until it receives something again. */
+  isForbidden: boolean;
+}
+
+/**
+ * Shows whether the watches still receive anything. The API server ends each one within two
+ * minutes, even if nothing happens. So the one that has been silent for longest counts.
+ */
+function healthByKind(watches: readonly WatchHealth[]): WatchHealth[] {
+  return [...Map.groupBy(watches, ({ kind }) => kind)].map(([kind, ofKind]) => {
+    // A forbidden watch must not hide the state of the others.
+    const permitted = ofKind.filter(({ isForbidden }) => !isForbidden);
+    return {
+      kind,
+      heardAt: permitted.length === 0 ? 0 : Math.min(...permitted.map(({ heardAt }) => heardAt)),
+      lists: ofKind.reduce((sum, { lists }) => sum + lists, 0),
+      interruptions: ofKind.reduce((sum, { interruptions }) => sum + interruptions, 0),
+      isForbidden: permitted.length === 0,
+    };
+  });
+}

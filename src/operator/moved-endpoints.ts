@@ -1,0 +1,82 @@
+import { collect, type Listable } from '../kube/informer/collection.ts';
+import type { Outcome } from '../kube/outcome.ts';
+import type { Requests } from '../kube/transport/transport.ts';
+import { LEADER_LABEL } from './observed-pod.ts';
+
+interface Service extends Listable {
+  readonly metadata: { readonly name: string; readonly resourceVersion?: string };
+  readonly spec?: { readonly selector?: Readonly<Record<string, string>> };
+}
+
+interface Endpoint {
+  readonly conditions?: { readonly ready?: boolean | null; readonly serving?: boolean | null };
+  readonly targetRef?: { readonly uid?: string };
+}
+
+interface EndpointSlice extends Listable {
+  readonly endpoints?: readonly Endpoint[] | null;
+}
+
+/**
+ * Whether clients of the leader still reach one when the Pod `from` loses the label: each Service
+ * that selects this label value either does not route to `from`, or routes to the Pod `to` as well.
+ * Sends one LIST for the Services, and one for the EndpointSlices of each such Service.
+ *
+ * @param value - the value of the leader label
+ * @param from - uid of the Pod that led
+ * @param to - uid of the Pod that leads
+ */
+export async function haveMoved(
+  requests: Requests,
+  namespace: string,
+  { value, from, to }: { value: string; from: string; to: string },
+  signal: AbortSignal,
+): Promise<Outcome<boolean>> {
+  const services = await collect(
+    requests,
+    { path: `/api/v1/namespaces/${namespace}/services` },
+    (item) => {
+      const { metadata, spec } = item as Service;
+      return spec?.selector?.[LEADER_LABEL] === value ? metadata.name : undefined;
+    },
+    signal,
+  );
+  if (services.kind !== 'done') return services;
+  for (const service of services.body.items) {
+    const slices = await collect(
+      requests,
+      {
+        path: `/apis/discovery.k8s.io/v1/namespaces/${namespace}/endpointslices`,
+        selector: `kubernetes.io/service-name=${service}`,
+      },
+      endpointsOf,
+      signal,
+    );
+    if (slices.kind !== 'done') return slices;
+    const endpoints = slices.body.items.flat();
+    const isServed = endpoints.some((one) => one.targetRef?.uid === from && isServing(one));
+    const isReached = endpoints.some((one) => one.targetRef?.uid === to && isReady(one));
+    if (isServed && !isReached) return { ...slices, body: false };
+  }
+  return { ...services, body: true };
+}
+
+/** @throws Error if the item is malformed */
+function endpointsOf(item: Listable): readonly Endpoint[] {
+  const { endpoints } = item as EndpointSlice;
+  const found: unknown = endpoints ?? [];
+  if (Array.isArray(found) && found.every((one) => typeof one === 'object' && one !== null)) {
+    return found as Endpoint[];
+  }
+  throw new Error('the endpoints of a slice are no list');
+}
+
+/** The API defines an unknown condition as true. */
+function isReady({ conditions }: Endpoint): boolean {
+  return conditions?.ready ?? true;
+}
+
+/** A Pod that is being deleted is not ready, but it serves as long as there is no other one. */
+function isServing(endpoint: Endpoint): boolean {
+  return endpoint.conditions?.serving ?? isReady(endpoint);
+}

@@ -1,0 +1,301 @@
+import { isAborted, linked, unlessAborted } from '../../util/abort.ts';
+import type { Candidate } from '../../protocol/candidates.ts';
+import { pause } from '../../util/clock.ts';
+import { closed, isLeaseholdError, LeaseholdError } from '../../util/errors.ts';
+import { NAME_ANNOTATION } from '../../protocol/lease.ts';
+import type { Status, StatusOptions, StatusReader } from '../../protocol/status.ts';
+import { resultOf, type Ended } from '../../util/work-result.ts';
+import { Works } from '../../util/works.ts';
+import { Campaign, type Won } from './campaign.ts';
+import { LeaderSighting, listCandidates, observeLeader, type Leader } from './observe.ts';
+import {
+  checkSuccessor,
+  checkValue,
+  type CampaignOptions,
+  type ElectionSettings,
+  type StandOptions,
+} from './options.ts';
+import { OwnCandidate, type ElectionContext } from './own-candidate.ts';
+import { Term, type Leadership } from './term.ts';
+
+/**
+ * Leader election on a plain Lease, in the format of client-go. Candidates in Go, Java, Python and .NET can take part.
+ * Create it with {@link Leasehold.election}.
+ */
+export class Election {
+  readonly name: string;
+  readonly #context: ElectionContext & { readonly status: StatusReader };
+  /** All work of the client, which its `close` waits for. */
+  readonly #works: Works;
+  /** The work of `run`, for those who end its term. */
+  readonly #led = new Works();
+  readonly #closing = new AbortController();
+  readonly #sighting = new LeaderSighting();
+  #candidate: OwnCandidate;
+  #hasStood = false;
+  #isCampaigning = false;
+  #term: Term | undefined;
+  /** Campaigns that were aborted, and release the Lease if they win it all the same. */
+  readonly #leaving = new Set<Promise<void>>();
+
+  /** @internal */
+  constructor(
+    context: ElectionContext & { readonly status: StatusReader },
+    works: Works,
+    settings: ElectionSettings,
+  ) {
+    this.name = context.name.original;
+    this.#context = context;
+    this.#works = works;
+    this.#candidate = this.#candidateOf(settings);
+  }
+
+  /** The name of this candidate, which is in the Lease while it leads. */
+  get identity(): string {
+    return this.#candidate.settings.identity;
+  }
+
+  /**
+   * Replaces the settings.
+   *
+   * @internal
+   * @returns false if this candidate has stood already, which keeps its settings
+   */
+  configure(settings: ElectionSettings): boolean {
+    if (!this.#hasStood) this.#candidate = this.#candidateOf(settings);
+    return !this.#hasStood;
+  }
+
+  /** The current term of this candidate, if it leads. */
+  get leadership(): Leadership | undefined {
+    return this.#term?.valid ? this.#term : undefined;
+  }
+
+  /**
+   * Runs `work` in each term that this process wins. Resolves when `work` returns while this process leads, and rejects
+   * when `work` throws then. Also ends when `signal` aborts or the client closes, after `work` has ended.
+   *
+   * `work` must stop when its `signal` aborts: the next campaign waits until it has ended, and ignores its error.
+   *
+   * @example
+   * ```ts
+   * await leasehold.election('controller').run(async ({ signal }) => {
+   *   await reconcileUntil(signal);
+   * });
+   * ```
+   * @throws what `work` throws while leading; LeaseholdError `INVALID_ARGUMENT`, `FOREIGN_LEASE`, `FORBIDDEN`,
+   * `CLOSED`, `REENTRANT` (this client already stands), `NAMESPACE_NOT_FOUND`, `API_ERROR`
+   */
+  async run<T>(
+    work: ((leadership: Leadership) => T | Promise<T>) & Ended<T>,
+    options: StandOptions = {},
+  ): Promise<void> {
+    checkValue(options.value);
+    this.#checkOpen();
+    const stopStanding = this.#candidate.stand();
+    try {
+      await this.#works.run(`election ${this.name}`, () => this.#runTerms(work, options));
+    } finally {
+      stopStanding();
+    }
+  }
+
+  /**
+   * Waits until this process leads. Retries while the API server cannot be reached.
+   *
+   * @throws LeaseholdError `ABORTED`, `NAMESPACE_TERMINATING`, or as {@link Election.run}
+   */
+  async acquire(options: StandOptions = {}): Promise<Leadership> {
+    checkValue(options.value);
+    return this.#acquire(options);
+  }
+
+  /**
+   * Yields the current leader, and then each new leader or published value. Yields undefined when nobody leads. Ends
+   * when `signal` aborts or you leave the loop.
+   *
+   * @example
+   * ```ts
+   * for await (const leader of leasehold.election('controller').observe()) {
+   *   console.log(leader?.identity ?? 'nobody leads');
+   * }
+   * ```
+   * @throws LeaseholdError `FOREIGN_LEASE` when the Lease of that name is a lock, a session or a state; `FORBIDDEN`
+   */
+  observe(options: CampaignOptions = {}): AsyncGenerator<Leader | undefined, void, undefined> {
+    const { leaseSeconds } = this.#candidate.settings;
+    return observeLeader(this.#context, leaseSeconds, [options.signal, this.#closing.signal]);
+  }
+
+  /**
+   * Returns all healthy candidates that have a `priority`, including the leader, with the highest priority first. A
+   * dead candidate stays in the list for up to one TTL. Sends one GET, and one for each candidate.
+   *
+   * @throws LeaseholdError `CLOSED`, `FORBIDDEN`, `FOREIGN_LEASE`, `API_UNREACHABLE`, `API_ERROR`
+   */
+  async candidates(): Promise<readonly Candidate[]> {
+    this.#checkOpen();
+    return listCandidates(this.#context.api, this.#context.name.lease);
+  }
+
+  /**
+   * Who leads, and which candidates have a `priority`: see {@link Lock.status}. Sends one GET more.
+   */
+  async status(options: StatusOptions = {}): Promise<Status> {
+    const { api, name, status } = this.#context;
+    const metadata = { name: name.lease, namespace: api.namespace };
+    const annotations = { [NAME_ANNOTATION]: name.original };
+    return status.ofLease(
+      { metadata: { ...metadata, annotations }, spec: { leaseTransitions: 0 } },
+      options,
+    );
+  }
+
+  /**
+   * Ends the leadership of this process, if it leads. Aborts the `signal` of the work of {@link Election.run}, waits
+   * until the work has ended, and then releases the Lease. A leadership from {@link Election.acquire} ends at once.
+   */
+  async resign(): Promise<void> {
+    await this.#stepDown();
+  }
+
+  /**
+   * Resigns like {@link Election.resign}, and lets another candidate lead next: see {@link Leadership.transfer}.
+   *
+   * @throws LeaseholdError `INVALID_ARGUMENT`
+   */
+  async transfer(to: string): Promise<void> {
+    checkSuccessor(to);
+    await this.#stepDown(to);
+  }
+
+  /** Ends the candidacy and the leadership. Later calls fail with `CLOSED`. */
+  async close(): Promise<void> {
+    this.#closing.abort(closed());
+    await this.#term?.retire();
+    await Promise.all([this.#term?.resign(), ...this.#leaving, this.#candidate.close()]);
+  }
+
+  async #runTerms(work: (leadership: Leadership) => unknown, options: StandOptions): Promise<void> {
+    const { signal } = options;
+    while (!isAborted(signal)) {
+      let term: Term;
+      try {
+        term = await this.#acquire(options);
+      } catch (error) {
+        if (isLeaseholdError(error, 'ABORTED') || this.#closing.signal.aborted) return;
+        throw error;
+      }
+      const stop = (): void => void term.retire();
+      signal?.addEventListener('abort', stop, { once: true });
+      if (isAborted(signal)) stop();
+      try {
+        // The term may be over before the work has begun.
+        if (term.isLeading()) await this.#lead(term, work);
+        if (term.isLeading()) return;
+      } catch (error) {
+        if (term.isLeading()) throw error;
+      } finally {
+        signal?.removeEventListener('abort', stop);
+        await term.resign();
+        term.lease.workHasEnded = true;
+      }
+    }
+  }
+
+  async #lead(term: Term, work: (leadership: Leadership) => unknown): Promise<void> {
+    const over: PromiseWithResolvers<void> = Promise.withResolvers();
+    try {
+      await this.#led.run(`election ${this.name}`, async () => {
+        // Before the work begins, as it may resign at once.
+        term.occupy(over.promise);
+        await resultOf(() => work(term));
+      });
+    } finally {
+      over.resolve();
+    }
+  }
+
+  async #acquire(options: StandOptions): Promise<Term> {
+    this.#checkOpen();
+    if (this.#isCampaigning || this.#term?.valid) {
+      throw new LeaseholdError(
+        'REENTRANT',
+        `this client already stands for election ${this.name}: use one run() or acquire() at a time`,
+      );
+    }
+    this.#isCampaigning = true;
+    this.#hasStood = true;
+    const stopStanding = this.#candidate.stand();
+    const { signal, unlink } = linked([options.signal, this.#closing.signal]);
+    try {
+      await this.#letOthersGoFirst(signal);
+      for (;;) {
+        const term = await this.#campaign(options.value, signal);
+        const isUnhealthy = this.#candidate.healthProblem !== undefined;
+        if (isAborted(signal) || isUnhealthy) await term.resign();
+        else if (term.valid) return term;
+      }
+    } catch (error) {
+      this.#checkOpen();
+      throw error;
+    } finally {
+      unlink();
+      stopStanding();
+      this.#isCampaigning = false;
+    }
+  }
+
+  /** After a resignation, other candidates have a retry period to take the Lease. */
+  async #letOthersGoFirst(signal: AbortSignal): Promise<void> {
+    const { clock } = this.#context.parts;
+    const resignedAt = this.#term?.resignedAt;
+    if (resignedAt === undefined) return;
+    const { retryPeriod } = this.#candidate.settings;
+    await pause(clock, Math.max(0, resignedAt + retryPeriod - clock.now()), signal);
+  }
+
+  /** @throws LeaseholdError `ABORTED` as soon as `signal` aborts, or of a refusal */
+  async #campaign(value: string | undefined, signal: AbortSignal): Promise<Term> {
+    const candidate = this.#candidate;
+    const campaign = new Campaign(candidate, this.#sighting, value, signal).run();
+    const won = await unlessAborted(campaign, signal);
+    if (won) return this.#begin(won);
+    const leaving = campaign
+      .then((late) => new Term(candidate, late, () => undefined).resign())
+      .catch(() => undefined)
+      .finally(() => this.#leaving.delete(leaving));
+    this.#leaving.add(leaving);
+    throw new LeaseholdError('ABORTED', 'the campaign was aborted', { cause: signal.reason });
+  }
+
+  #begin(won: Won): Term {
+    const term = new Term(this.#candidate, won, this.#candidate.stand());
+    this.#term = term;
+    this.#sighting.own = term.lease;
+    term.start();
+    this.#resignIfUnhealthy();
+    return term;
+  }
+
+  #candidateOf(settings: ElectionSettings): OwnCandidate {
+    const candidate = new OwnCandidate(this.#context, settings);
+    candidate.subscribe(() => this.#resignIfUnhealthy());
+    return candidate;
+  }
+
+  #resignIfUnhealthy(): void {
+    const { healthProblem } = this.#candidate;
+    if (healthProblem !== undefined) this.#term?.endUnhealthy(healthProblem);
+  }
+
+  /** An end that the work itself asks for does not wait for the work. */
+  async #stepDown(transferTo?: string): Promise<void> {
+    if (this.#term) await this.#led.untilOver(this.#term.stepDown(transferTo));
+  }
+
+  #checkOpen(): void {
+    if (!this.#closing.signal.aborted) return;
+    throw closed();
+  }
+}

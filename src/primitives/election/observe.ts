@@ -1,0 +1,161 @@
+import { linked } from '../../util/abort.ts';
+import { byPriority, candidateOf, candidatesOf, type Candidate } from '../../protocol/candidates.ts';
+import { checkNoRole, isFree, publishedIn, statedDuration } from '../../protocol/election-lease.ts';
+import type { Entry } from '../../protocol/entry.ts';
+import type { Lease } from '../../protocol/lease.ts';
+import { leaseName, type LeaseName } from '../../protocol/lease-name.ts';
+import type { Parts } from '../../util/parts.ts';
+import { parseRecord } from '../../protocol/record.ts';
+import { Wakeup } from '../../util/wakeup.ts';
+import type { LeaseApi } from '../../kube/lease/lease-api.ts';
+import { LeaseView } from '../../kube/lease/lease-view.ts';
+import { isMissing } from '../../kube/outcome.ts';
+import { foundBy } from '../../kube/status-error.ts';
+import { Trouble } from '../../kube/lease/trouble.ts';
+import { isKnownDead, readSession } from '../../session/session-state.ts';
+import { Sighting } from '../../util/sighting.ts';
+import type { TermLease } from './term-lease.ts';
+
+/** The leader of an election, as its Lease shows it. */
+export interface Leader {
+  readonly identity: string;
+  /** When the leadership started, by the leader's clock. */
+  readonly since: Date | undefined;
+  /** How many times the Lease has changed hands. */
+  readonly transitions: number;
+  /** What the leader has published with {@link Leadership.publish}. Undefined if nothing. */
+  readonly value: string | undefined;
+  /** Undefined for leaders without a priority, and for those of other libraries. */
+  readonly priority: number | undefined;
+}
+
+/** The Lease is also read this often, in case the watch misses something. */
+const POLL_MS = 60_000;
+
+/** Since when this process has seen a leader without a renewal; survives its campaigns. */
+export class LeaderSighting {
+  readonly #sighting = new Sighting();
+  /** The Lease of this process's last term. */
+  own: TermLease | undefined;
+
+  /** Takes in the Lease as seen at `now`; returns since when it has looked like this. */
+  see(lease: Lease, now: number): number {
+    const { uid } = lease.metadata;
+    const { holderIdentity, renewTime } = lease.spec ?? {};
+    const heartbeat = `${uid ?? ''} ${holderIdentity ?? ''} ${renewTime ?? ''}`;
+    const since = this.#sighting.see(heartbeat, now);
+    return this.own?.quietSince(lease) ?? since;
+  }
+}
+
+/**
+ * Yields the leader now, and whenever it or its value changes. Yields undefined when nobody leads: the Lease is missing
+ * or free, or the leader has not been seen to renew it for the Lease's duration.
+ *
+ * @param fallbackSeconds - the duration of a Lease that states none
+ * @throws LeaseholdError `FOREIGN_LEASE` for a Lease that is no election, or of a refusal
+ */
+export async function* observeLeader(
+  context: { readonly api: LeaseApi; readonly parts: Parts; readonly name: LeaseName },
+  fallbackSeconds: number,
+  ends: readonly (AbortSignal | undefined)[],
+): AsyncGenerator<Leader | undefined, void, undefined> {
+  if (ends.some((end) => end?.aborted)) return;
+  const { api, parts, name } = context;
+  const { clock } = parts;
+  const { signal, unlink } = linked(ends);
+  const view = new LeaseView(api, name.lease, parts);
+  const wakeup = new Wakeup();
+  const sighting = new LeaderSighting();
+  const trouble = new Trouble(context, name.lease);
+  const unsubscribe = view.subscribe(wakeup.wake);
+  signal.addEventListener('abort', wakeup.wake);
+  view.startWatch();
+  let told: { readonly term: string; readonly value: string | undefined } | undefined;
+  let pollAt = clock.now() + POLL_MS;
+  let isSilent = false;
+  try {
+    while (!signal.aborted) {
+      let wakeAt = pollAt;
+      const state = view.state();
+      if (state) {
+        const { lease } = state;
+        if (lease) checkNoRole(lease);
+        let leader = leaderOf(lease);
+        if (lease && leader) {
+          const expiresAt =
+            sighting.see(lease, clock.now()) + statedDuration(lease, fallbackSeconds);
+          if (clock.now() < expiresAt) {
+            wakeAt = Math.min(wakeAt, expiresAt);
+            isSilent = false;
+          } else if (isSilent) {
+            leader = undefined;
+          } else {
+            // Perhaps only the watch is silent.
+            const read = await view.read();
+            isSilent = read.kind === 'done';
+            if (read.kind !== 'done' && !isMissing(read)) await trouble.wait(read, 'read', signal);
+            continue;
+          }
+        }
+        const term = leader ? `${leader.identity} ${String(leader.since?.getTime())}` : '';
+        const isAnother = term !== told?.term;
+        if (isAnother || leader?.value !== told?.value) {
+          told = { term, value: leader?.value };
+          if (isAnother) {
+            const election = name.original;
+            parts.observe({ type: 'leader-changed', election, leader: leader?.identity });
+          }
+          yield leader;
+          continue;
+        }
+      }
+      const refusal = trouble.ofWatch(view);
+      if (refusal) throw refusal;
+      await wakeup.sleep(clock, wakeAt - clock.now());
+      if (clock.now() < pollAt) continue;
+      await view.read();
+      pollAt = clock.now() + POLL_MS;
+    }
+  } finally {
+    unlink();
+    unsubscribe();
+    signal.removeEventListener('abort', wakeup.wake);
+    view.stopWatch();
+  }
+}
+
+function leaderOf(lease: Lease | undefined): Leader | undefined {
+  const spec = lease?.spec;
+  if (!lease || isFree(lease) || !spec?.holderIdentity) return undefined;
+  const since = spec.acquireTime ? new Date(spec.acquireTime) : undefined;
+  const { value, priority } = publishedIn(lease);
+  const transitions = spec.leaseTransitions ?? 0;
+  return { identity: spec.holderIdentity, since, transitions, value, priority };
+}
+
+/**
+ * The candidates that have a priority, the highest first. Sends one GET for the list, and one for the session of each.
+ *
+ * @param election - the name of its Lease
+ * @throws LeaseholdError when they cannot be read; `FOREIGN_LEASE`
+ */
+export async function listCandidates(api: LeaseApi, election: string): Promise<Candidate[]> {
+  const { lease } = leaseName(candidatesOf(election));
+  const read = foundBy(await api.get(lease), `Lease ${lease}`);
+  if (!read) return [];
+  const listed = await Promise.all(
+    parseRecord(read.body).holders.map(async (entry) => {
+      const candidate = candidateOf(entry);
+      return candidate && (await isAlive(api, entry)) ? [candidate] : [];
+    }),
+  );
+  return listed.flat().sort(byPriority);
+}
+
+/** Whether the candidate's session was renewed within its ttl, by the server's clock. No proof, and nothing relies on it. */
+async function isAlive(api: LeaseApi, entry: Entry): Promise<boolean> {
+  const session = await readSession({ api }, entry.session, entry.sessionUid);
+  if (session.state !== 'present' || isKnownDead(session, entry.id)) return false;
+  return (session.renewedAgo ?? 0) <= entry.ttl * 1_000;
+}

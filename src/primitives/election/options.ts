@@ -1,0 +1,164 @@
+import { milliseconds, ttlSeconds, type Duration } from '../../util/duration.ts';
+import { LeaseholdError, invalid } from '../../util/errors.ts';
+
+/** The options of a candidate. The defaults are those of client-go and controller-runtime. */
+export interface ElectionOptions {
+  /**
+   * Other candidates take over from a leader that has not renewed for this long. Whole seconds, from 2 s to an hour;
+   * the default is 15 s. Use the same in all programs.
+   */
+  readonly leaseDuration?: Duration;
+  /**
+   * A leader that has not renewed for this long loses its term. Shorter than `leaseDuration`, and longer than 1.2 times
+   * `retryPeriod`. The default is 10 s.
+   */
+  readonly renewDeadline?: Duration;
+  /** How often a leader renews. The default is 2 s. */
+  readonly retryPeriod?: Duration;
+  /**
+   * The name of this candidate in the Lease. It must differ from that of every other candidate. The default is the
+   * client's identity and a random suffix.
+   */
+  readonly identity?: string;
+  /**
+   * Whether the operator labels the leader's Pod, so that a Service can select it. The operator needs the flag
+   * `--leader-label`. The default is `false`.
+   */
+  readonly leaderLabel?: boolean;
+  /**
+   * A whole number from -1,000,000 to 1,000,000. A candidate asks a leader of lower priority to resign, after
+   * `preemptAfter`. By default, a candidate has no priority: it asks nobody, and nobody asks it.
+   */
+  readonly priority?: number;
+  /** How long a candidate waits before it asks a leader of lower priority to resign. The default is `leaseDuration`. */
+  readonly preemptAfter?: Duration;
+  /**
+   * How long this process must have been a healthy candidate before it takes the Lease. The time starts again after the
+   * process was unhealthy, but not after a term. The default is 0.
+   */
+  readonly standFor?: Duration;
+  /**
+   * Returns whether this process may lead. It is called every `retryPeriod`. Any result except `true` means unhealthy,
+   * and so does an error. An unhealthy candidate does not try to lead, and an unhealthy leader resigns: see
+   * `docs/election.md`.
+   */
+  readonly health?: () => boolean | Promise<boolean>;
+  /** A call of `health` that takes longer counts as unhealthy. The default is 1 s. */
+  readonly healthTimeout?: Duration;
+}
+
+export interface CampaignOptions {
+  /** Ends the candidacy. With {@link Election.run}, it also ends the leadership. */
+  readonly signal?: AbortSignal;
+}
+
+export interface StandOptions extends CampaignOptions {
+  /** The value that each term publishes from its beginning, see {@link Leadership.publish}. It costs no request. */
+  readonly value?: string;
+}
+
+/** The checked options of a candidate, with defaults filled in. Times are in milliseconds unless the name says seconds. */
+export interface ElectionSettings {
+  readonly identity: string;
+  readonly leaderLabel: boolean;
+  readonly leaseSeconds: number;
+  readonly leaseDuration: number;
+  readonly renewDeadline: number;
+  readonly retryPeriod: number;
+  readonly priority: number | undefined;
+  readonly preemptAfter: number;
+  readonly standFor: number;
+  readonly health: ElectionOptions['health'] | undefined;
+  readonly healthTimeout: number;
+}
+
+/** As in client-go: a renewal is tried at least once more before the deadline, jitter included. */
+const JITTER_FACTOR = 1.2;
+const MOST_PRIORITY = 1_000_000;
+const MOST_VALUE_BYTES = 1_024;
+
+/**
+ * @param defaultIdentity - used if the options have no identity
+ * @throws LeaseholdError `INVALID_ARGUMENT`, or `UNSAFE_CONFIGURATION` with the inequality that does not hold
+ */
+export function electionSettings(
+  options: ElectionOptions,
+  defaultIdentity: string,
+): ElectionSettings {
+  const times = timesOf(options);
+  const policy = policyOf(options, times.leaseDuration);
+  const { identity = defaultIdentity, leaderLabel = false } = options;
+  if (identity === '') throw invalid('identity is empty: the Lease would look free');
+  return { identity, leaderLabel, ...times, ...policy };
+}
+
+function timesOf(options: ElectionOptions) {
+  const leaseSeconds = ttlSeconds(options.leaseDuration ?? '15s', 'leaseDuration');
+  const leaseDuration = leaseSeconds * 1_000;
+  const renewDeadline = milliseconds(options.renewDeadline ?? '10s', 'renewDeadline');
+  const retryPeriod = milliseconds(options.retryPeriod ?? '2s', 'retryPeriod');
+  const unsafe = (inequality: string, why: string): LeaseholdError =>
+    new LeaseholdError('UNSAFE_CONFIGURATION', `${inequality} does not hold: ${why}`);
+  if (leaseDuration <= renewDeadline) {
+    throw unsafe(
+      `leaseDuration (${String(leaseDuration)} ms) > renewDeadline (${String(renewDeadline)} ms)`,
+      'a leader would go on although another candidate may have taken over',
+    );
+  }
+  if (renewDeadline <= retryPeriod * JITTER_FACTOR) {
+    throw unsafe(
+      `renewDeadline (${String(renewDeadline)} ms) > ${String(JITTER_FACTOR)} x retryPeriod (${String(retryPeriod)} ms)`,
+      'a single lost renewal would end the term',
+    );
+  }
+  if (retryPeriod < 1) throw unsafe('retryPeriod >= 1 ms', 'it would renew without pause');
+  return { leaseSeconds, leaseDuration, renewDeadline, retryPeriod };
+}
+
+function policyOf(options: ElectionOptions, leaseDuration: number) {
+  const { priority, preemptAfter, standFor, health, healthTimeout } = options;
+  if (
+    priority !== undefined &&
+    (!Number.isInteger(priority) || Math.abs(priority) > MOST_PRIORITY)
+  ) {
+    throw invalid(
+      `priority is ${String(priority)}: give a whole number from -1,000,000 to 1,000,000`,
+    );
+  }
+  if (preemptAfter !== undefined && priority === undefined) {
+    throw invalid(
+      'preemptAfter needs a priority: only a candidate of higher priority asks a leader to resign',
+    );
+  }
+  if (health !== undefined && typeof health !== 'function') {
+    throw invalid('health must be a function that returns whether this process may lead');
+  }
+  if (healthTimeout !== undefined && health === undefined) {
+    throw invalid('healthTimeout needs health, which was not given');
+  }
+  const timeout = milliseconds(healthTimeout ?? '1s', 'healthTimeout');
+  if (timeout < 1) throw invalid('healthTimeout is 0: every answer would be too late');
+  return {
+    // A negative zero would be another one in the Lease.
+    priority: priority === undefined ? undefined : priority + 0,
+    preemptAfter: milliseconds(preemptAfter ?? leaseDuration, 'preemptAfter'),
+    standFor: milliseconds(standFor ?? 0, 'standFor'),
+    health,
+    healthTimeout: timeout,
+  };
+}
+
+/** @throws LeaseholdError `INVALID_ARGUMENT` */
+export function checkValue(value: string | undefined): void {
+  if (value === undefined) return;
+  const isText = typeof value === 'string' && value.isWellFormed();
+  if (isText && Buffer.byteLength(value) <= MOST_VALUE_BYTES) return;
+  throw invalid(
+    `a value is text of at most ${String(MOST_VALUE_BYTES)} bytes${isText ? `: this one has ${String(Buffer.byteLength(value))}; publish where to find the rest` : ''}`,
+  );
+}
+
+/** @throws LeaseholdError `INVALID_ARGUMENT` */
+export function checkSuccessor(identity: string): void {
+  if (identity === '') throw invalid('transfer(to) needs the identity of a candidate');
+}

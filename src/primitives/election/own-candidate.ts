@@ -1,0 +1,217 @@
+import { isAborted, unlessAborted } from '../../util/abort.ts';
+import type { Announcer } from '../../kube/lease/announcer.ts';
+import type { Candidate } from '../../protocol/candidates.ts';
+import { inBackground, pause } from '../../util/clock.ts';
+import { isFree, termOf } from '../../protocol/election-lease.ts';
+import { textOf } from '../../util/errors.ts';
+import type { Lease } from '../../protocol/lease.ts';
+import type { LeaseName } from '../../protocol/lease-name.ts';
+import type { Parts } from '../../util/parts.ts';
+import type { Principal } from '../../kube/principal.ts';
+import type { LeaseApi } from '../../kube/lease/lease-api.ts';
+import type { ElectionSettings } from './options.ts';
+import { Preemption } from './preemption.ts';
+
+/**
+ * Keeps a candidate in the list of its election until `signal` aborts. Resolves when the entry is gone or the API
+ * server cannot be reached; never rejects.
+ *
+ * @param election - the name of its Lease
+ */
+export type KeepListed = (
+  election: string,
+  candidate: Candidate,
+  signal: AbortSignal,
+) => Promise<void>;
+
+export interface ElectionContext {
+  readonly api: LeaseApi;
+  readonly parts: Parts;
+  readonly name: LeaseName;
+  readonly principal: Principal;
+  readonly announcer: Announcer;
+  readonly keepListed?: KeepListed;
+  /** Where the work of this process runs, if known. */
+  readonly container?: string | undefined;
+}
+
+/**
+ * This process as a candidate: whether and since when it may lead. It may when it has been healthy for `standFor`. The
+ * application's `health` is called only while the candidate stands or leads. If the candidate has a priority,
+ * it is in the list of candidates for as long as it may lead.
+ */
+export class OwnCandidate {
+  readonly context: ElectionContext;
+  readonly settings: ElectionSettings;
+  /** When this process became a candidate, on the clock's scale. */
+  readonly since: number;
+  readonly preemption: Preemption | undefined;
+  /** Why this process is unhealthy; undefined if it is healthy, or not checked yet. */
+  healthProblem: string | undefined;
+  readonly #listeners = new Set<() => void>();
+  /** How many calls and terms need this candidate. */
+  #users = 0;
+  #isClosed = false;
+  #checks = new AbortController();
+  /** Whether a health check has ended since the checks were started. */
+  #isChecked = false;
+  #healthySince: number | undefined;
+  /** The call of `health` that has not returned yet. */
+  #call: { readonly at: number; readonly answer: Promise<boolean> } | undefined;
+  /** Aborts to leave the list of candidates. */
+  #listing: AbortController | undefined;
+  readonly #listings = new Set<Promise<void>>();
+  #cancelListing: () => void = () => undefined;
+  #warnedOf: string | undefined;
+
+  constructor(context: ElectionContext, settings: ElectionSettings) {
+    const { priority } = settings;
+    this.context = context;
+    this.settings = settings;
+    this.since = context.parts.clock.now();
+    this.preemption =
+      priority === undefined ? undefined : new Preemption(context, settings, priority);
+  }
+
+  /** From when on it may lead, on the clock's scale; infinity while it may not. */
+  get mayLeadFrom(): number {
+    const since = this.#isChecked ? this.#healthySince : undefined;
+    return since === undefined ? Number.POSITIVE_INFINITY : since + this.settings.standFor;
+  }
+
+  subscribe(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  /** Stands until the returned function is called. Calls may overlap. */
+  stand(): () => void {
+    this.#users += 1;
+    if (this.#users === 1 && !this.#isClosed) {
+      inBackground(this.context.parts.clock, () => this.#startChecks());
+    }
+    let isStanding = true;
+    return () => {
+      if (!isStanding) return;
+      isStanding = false;
+      this.#users -= 1;
+      if (this.#users === 0) this.#stopChecks();
+    };
+  }
+
+  /** Stands no more. Resolves when this candidate has left the list. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#stopChecks();
+    await Promise.all(this.#listings);
+  }
+
+  /**
+   * Warns once per term if the leader has another lease duration than this candidate. Some libraries wait only for
+   * their own duration, so that two processes may lead at once.
+   */
+  compareDuration(lease: Lease): void {
+    const { holderIdentity: leader, leaseDurationSeconds: seconds } = lease.spec ?? {};
+    const { leaseSeconds: ownSeconds } = this.settings;
+    if (isFree(lease) || !leader || !seconds || seconds === ownSeconds) return;
+    const term = `${lease.metadata.uid ?? ''} ${termOf(lease)}`;
+    if (term === this.#warnedOf) return;
+    this.#warnedOf = term;
+    const { parts, name } = this.context;
+    const election = name.original;
+    parts.observe({ type: 'duration-differs', election, leader, seconds, ownSeconds });
+  }
+
+  get #now(): number {
+    return this.context.parts.clock.now();
+  }
+
+  #startChecks(): void {
+    const { health } = this.settings;
+    this.#checks = new AbortController();
+    if (health) {
+      void this.#checkUntil(this.#checks.signal, health);
+      return;
+    }
+    this.#healthySince ??= this.#now;
+    this.#isChecked = true;
+    this.#updateList();
+  }
+
+  #stopChecks(): void {
+    this.#checks.abort();
+    this.#isChecked = false;
+    this.#updateList();
+  }
+
+  async #checkUntil(
+    signal: AbortSignal,
+    health: NonNullable<ElectionSettings['health']>,
+  ): Promise<void> {
+    while (!signal.aborted) {
+      const problem = await this.#problemBy(health);
+      if (isAborted(signal)) return;
+      this.#checked(problem);
+      await pause(this.context.parts.clock, this.settings.retryPeriod, signal);
+    }
+  }
+
+  /** Calls `health`, unless an earlier call has not returned yet: then it waits for that one. */
+  async #problemBy(health: NonNullable<ElectionSettings['health']>): Promise<string | undefined> {
+    const { healthTimeout } = this.settings;
+    this.#call ??= {
+      at: this.#now,
+      answer: (async () => health())().finally(() => (this.#call = undefined)),
+    };
+    const { at, answer } = this.#call;
+    const late = new AbortController();
+    const left = Math.max(0, at + healthTimeout - this.#now);
+    const cancel = this.context.parts.clock.schedule(left, () => late.abort());
+    try {
+      const isHealthy = await unlessAborted(answer, late.signal);
+      if (isAborted(late.signal)) return `health() took longer than ${String(healthTimeout)} ms`;
+      return isHealthy === true ? undefined : 'health() says so';
+    } catch (error) {
+      return `health() failed: ${textOf(error)}`;
+    } finally {
+      cancel();
+    }
+  }
+
+  #checked(problem: string | undefined): void {
+    const isHealthy = problem === undefined;
+    const wasHealthy = this.healthProblem === undefined;
+    const isNews = !this.#isChecked || isHealthy !== wasHealthy;
+    this.healthProblem = problem;
+    this.#isChecked = true;
+    this.#healthySince = isHealthy ? (this.#healthySince ?? this.#now) : undefined;
+    const election = this.context.name.original;
+    const { observe } = this.context.parts;
+    if (isHealthy && !wasHealthy) observe({ type: 'healthy', election });
+    if (!isHealthy && wasHealthy) observe({ type: 'unhealthy', election, detail: problem });
+    if (!isNews) return;
+    this.#updateList();
+    for (const listener of [...this.#listeners]) listener();
+  }
+
+  /** Enters the list of candidates, now or when it may lead, or leaves it. */
+  #updateList(): void {
+    const { keepListed, name, parts } = this.context;
+    const { identity, priority } = this.settings;
+    this.#cancelListing();
+    if (!keepListed || priority === undefined) return;
+    const wait = this.mayLeadFrom - this.#now;
+    if (wait > 0) {
+      this.#listing?.abort();
+      this.#listing = undefined;
+      if (!Number.isFinite(wait)) return;
+      this.#cancelListing = parts.clock.schedule(wait, () => this.#updateList());
+    } else if (!this.#listing) {
+      this.#listing = new AbortController();
+      const listing = keepListed(name.lease, { identity, priority }, this.#listing.signal).finally(
+        () => this.#listings.delete(listing),
+      );
+      this.#listings.add(listing);
+    }
+  }
+}

@@ -1,0 +1,108 @@
+import { publishedIn, resignRequest, termOf } from '../../protocol/election-lease.ts';
+import type { Candidate } from '../../protocol/candidates.ts';
+import { RESIGN_ANNOTATION, RESIGN_TO_ANNOTATION, type Lease } from '../../protocol/lease.ts';
+import { ASKER } from '../../kube/lease/lease-api.ts';
+import { isConflict } from '../../kube/outcome.ts';
+import { listCandidates } from './observe.ts';
+import type { ElectionSettings } from './options.ts';
+import type { ElectionContext } from './own-candidate.ts';
+
+/**
+ * Asks a leader of lower priority to resign in favour of this candidate. Before that, `preemptAfter` must have passed
+ * since the candidate has seen the leader's term, and since it may lead itself.
+ */
+export class Preemption {
+  readonly #context: ElectionContext;
+  readonly #settings: ElectionSettings;
+  readonly #self: Candidate;
+  #term: string | undefined;
+  #since = 0;
+  #notBefore = 0;
+  #hasGivenWay = false;
+  #asking = false;
+
+  constructor(context: ElectionContext, settings: ElectionSettings, priority: number) {
+    this.#context = context;
+    this.#settings = settings;
+    this.#self = { identity: settings.identity, priority };
+  }
+
+  /**
+   * When to ask the leader of this Lease to resign, on the clock's scale; infinity if it is not to be asked.
+   *
+   * @param mayLeadFrom - from when on this candidate may lead
+   */
+  dueAt(lease: Lease, mayLeadFrom: number): number {
+    const now = this.#now;
+    const term = `${lease.metadata.uid ?? ''} ${termOf(lease)} ${lease.spec?.acquireTime ?? ''}`;
+    if (term !== this.#term) {
+      this.#term = term;
+      this.#since = now;
+      this.#notBefore = now;
+      this.#hasGivenWay = false;
+    }
+    const { priority } = publishedIn(lease);
+    // A leader without a priority takes no part in preemption: it may use another library.
+    if (priority === undefined || priority >= this.#self.priority) return Number.POSITIVE_INFINITY;
+    if (this.#asking || resignRequest(lease)) return Number.POSITIVE_INFINITY;
+    return Math.max(
+      this.#notBefore,
+      Math.max(this.#since, mayLeadFrom) + this.#settings.preemptAfter,
+    );
+  }
+
+  /** Tries once to ask the leader of this Lease. Never rejects. */
+  async ask(lease: Lease, signal: AbortSignal): Promise<void> {
+    this.#asking = true;
+    try {
+      // Only once per term: the better candidate in the list may be unable to lead.
+      if (!this.#hasGivenWay && (await this.#isBetterListed())) {
+        this.#hasGivenWay = true;
+        this.#notBefore = this.#now + 2 * this.#settings.retryPeriod;
+      } else if (!signal.aborted) {
+        await this.#request(lease);
+      }
+    } finally {
+      this.#asking = false;
+    }
+  }
+
+  get #now(): number {
+    return this.#context.parts.clock.now();
+  }
+
+  async #isBetterListed(): Promise<boolean> {
+    const { api, name } = this.#context;
+    try {
+      const candidates = await listCandidates(api, name.lease);
+      return candidates.some(({ priority }) => priority > this.#self.priority);
+    } catch {
+      // Without the list, the Lease may change hands several times until the best candidate leads.
+      return false;
+    }
+  }
+
+  /** Writes the request by compare-and-swap. It names this term, so that a later leader ignores it. */
+  async #request(lease: Lease): Promise<void> {
+    const { name, uid = '', resourceVersion = '' } = lease.metadata;
+    const annotations = {
+      [RESIGN_ANNOTATION]: termOf(lease),
+      [RESIGN_TO_ANNOTATION]: this.#self.identity,
+    };
+    const outcome = await this.#context.api.patch(
+      name,
+      { metadata: { uid, resourceVersion, annotations } },
+      { fieldManager: ASKER },
+    );
+    if (outcome.kind !== 'done') {
+      // A random pause: the write may have conflicted with a renewal, which comes at regular times.
+      const wait = this.#settings.retryPeriod * (0.5 + this.#context.parts.random());
+      this.#notBefore = this.#now + (isConflict(outcome) ? wait / 4 : wait);
+      return;
+    }
+    const leader = lease.spec?.holderIdentity ?? '';
+    const { priority } = this.#self;
+    const election = this.#context.name.original;
+    this.#context.parts.observe({ type: 'preempting', election, leader, priority });
+  }
+}

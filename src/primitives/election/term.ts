@@ -1,0 +1,247 @@
+import { AsyncResource } from 'node:async_hooks';
+import type { Clock } from '../../util/clock.ts';
+import type { ResignRequest } from '../../protocol/election-lease.ts';
+import { LeaseholdError } from '../../util/errors.ts';
+import type { LeaseholdEvent } from '../../util/events.ts';
+import { versionOf } from '../../protocol/lease.ts';
+import { checkSuccessor, checkValue } from './options.ts';
+import type { OwnCandidate } from './own-candidate.ts';
+import type { Won } from './campaign.ts';
+import { TermLease } from './term-lease.ts';
+
+/** The leadership of this process, from the moment when it takes the Lease until it resigns or loses it. */
+export interface Leadership extends AsyncDisposable {
+  readonly name: string;
+  /** The name of this leader in the Lease. */
+  readonly identity: string;
+  /** The fencing token. It grows with every new leader. */
+  readonly fence: bigint;
+  /** Whether this process still leads, by its own clock. */
+  readonly valid: boolean;
+  /** Milliseconds until the leadership ends if no further renewal succeeds. 0 when it has ended. */
+  readonly validFor: number;
+  /**
+   * Aborts when the work has to stop. The reason is `LOST` if the leadership was lost, and `ABORTED` if it was resigned
+   * or somebody asks for that with `leasehold resign`. Then this process leads until {@link Leadership.resign}, so call
+   * that as soon as the work has stopped.
+   */
+  readonly signal: AbortSignal;
+  /**
+   * Publishes a value for observers of the election, such as an address: at most 1,024 bytes. It disappears when the
+   * leadership ends, or if you pass undefined. Resolves when the API server has stored it. Sends one PUT, which
+   * replaces the next renewal.
+   *
+   * @throws LeaseholdError `INVALID_ARGUMENT`; `LOST` or `ABORTED` when the term ended before that
+   */
+  publish(value: string | undefined): Promise<void>;
+  /**
+   * Releases the Lease, so that another candidate can take it at once. Call it when your work has stopped, or
+   * {@link Election.resign}, which waits for the work of `run`. Never rejects.
+   */
+  resign(): Promise<void>;
+  /**
+   * Resigns at once and names the next leader. Other leasehold candidates leave the Lease to it for one `retryPeriod`.
+   * Candidates of other libraries do not.
+   *
+   * @param to - the candidate's identity, or the name of its pod
+   */
+  transfer(to: string): Promise<void>;
+}
+
+const FENCE_SCALE = 65_536n;
+
+/**
+ * The term of a {@link Leadership}.
+ *
+ *     leading --asked to resign | unhealthy | client closes--> stopping
+ *     leading, stopping --resign()--> resigned
+ *     leading, stopping --renew deadline passes | Lease taken or deleted--> lost
+ *     stopping, as unhealthy --the work still runs after one more renewDeadline--> lost
+ *
+ * `signal` aborts when the term leaves `leading`. While it is `stopping`, the Lease is still renewed: the work ends first,
+ * then `resign` is called. A term that was resigned or lost is never renewed again.
+ */
+export class Term implements Leadership {
+  readonly name: string;
+  readonly identity: string;
+  readonly fence: bigint;
+  readonly lease: TermLease;
+  /** When the term was resigned, on the clock's scale; undefined if it was not. */
+  resignedAt: number | undefined;
+  readonly #candidate: OwnCandidate;
+  readonly #stop = new AbortController();
+  readonly #onEnd: () => void;
+  /** The work of `Election.run` under this term, and its async context. */
+  #work: Promise<void> | undefined;
+  #context: AsyncResource | undefined;
+  #request: ResignRequest | undefined;
+  /** Whether this process does not stand again. */
+  #isLast = false;
+  #cancelGrace: (() => void) | undefined;
+  #resigning: Promise<void> | undefined;
+
+  /** @param onEnd - called once when the term was resigned or lost */
+  constructor(candidate: OwnCandidate, won: Won, onEnd: () => void) {
+    this.name = candidate.context.name.original;
+    this.identity = candidate.settings.identity;
+    this.fence = versionOf(won.lease) * FENCE_SCALE;
+    this.#candidate = candidate;
+    this.#onEnd = onEnd;
+    this.lease = new TermLease(candidate, won, {
+      onRequest: (request) => {
+        if (!this.#request) this.#ask(request);
+      },
+      onLost: ({ reason, detail }) => {
+        this.#observe({ type: 'leadership-lost', election: this.name, reason, detail });
+        this.#end('LOST', `leadership of ${this.name} was lost: ${detail}; stop the work`);
+      },
+    });
+  }
+
+  start(): void {
+    const { name, identity, fence } = this;
+    this.#observe({ type: 'leading', election: name, identity, fence });
+    this.lease.start();
+  }
+
+  get valid(): boolean {
+    return this.lease.valid;
+  }
+
+  /** Looks at the clock first: after a stall, the signal aborts later than the term ends. */
+  isLeading(): boolean {
+    return this.valid && !this.signal.aborted;
+  }
+
+  get validFor(): number {
+    return this.valid ? Math.max(0, this.lease.validUntil - this.#clock.now()) : 0;
+  }
+
+  get signal(): AbortSignal {
+    return this.#stop.signal;
+  }
+
+  resign(): Promise<void> {
+    return this.#resign(this.#request?.transferTo);
+  }
+
+  async transfer(to: string): Promise<void> {
+    checkSuccessor(to);
+    await this.#resign(to);
+  }
+
+  async publish(value: string | undefined): Promise<void> {
+    checkValue(value);
+    if (!this.valid) throw this.#notPublished('LOST');
+    await this.lease.publish(value);
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.resign();
+  }
+
+  /** Says that this work runs under the term: an orderly end waits for it. */
+  occupy(work: Promise<void>): void {
+    this.#work = work;
+    // Listeners of the signal count as part of the work, see `Works`: they may resign, or close the client.
+    this.#context = new AsyncResource('leasehold');
+  }
+
+  /** Asks the work to stop, waits until it has ended, and resigns. Without work it resigns at once. */
+  async stepDown(transferTo = this.#request?.transferTo): Promise<void> {
+    if (!this.#work || !this.valid) {
+      await this.#resign(transferTo);
+      return;
+    }
+    this.#ask({ transferTo });
+    await this.#work;
+    await this.resign();
+  }
+
+  /** Asks the work to stop as this process does not stand again. Resolves when the work has ended; then resign. */
+  async retire(): Promise<void> {
+    this.#isLast = true;
+    this.#tellWork('ABORTED', `leadership of ${this.name} is about to be resigned; stop the work`);
+    await this.#work;
+  }
+
+  /** Asks the work to stop as this process is unhealthy. If it does not stop in time, the term is lost. */
+  endUnhealthy(problem: string): void {
+    if (this.#cancelGrace || !this.valid) return;
+    const { name } = this;
+    const { renewDeadline } = this.#candidate.settings;
+    this.#cancelGrace = this.#clock.schedule(renewDeadline, () => {
+      if (!this.valid) return;
+      void this.lease.end();
+      const detail = `the work still ran ${String(renewDeadline)} ms after it was asked to stop: ${problem}`;
+      this.#observe({ type: 'leadership-lost', election: name, reason: 'unhealthy', detail });
+      this.#end('LOST', `leadership of ${name} was lost: ${detail}`);
+    });
+    this.#tellWork(
+      'ABORTED',
+      `leadership of ${name} is about to be resigned, as this process is unhealthy: ${problem}; stop the work`,
+    );
+  }
+
+  get #clock(): Clock {
+    return this.#candidate.context.parts.clock;
+  }
+
+  /** Tells in the async context of the work, if there is any. */
+  #observe(event: LeaseholdEvent): void {
+    this.#inWork(() => this.#candidate.context.parts.observe(event));
+  }
+
+  #inWork(task: () => void): void {
+    if (this.#context) this.#context.runInAsyncScope(task);
+    else task();
+  }
+
+  /** Asks the work to stop, once. If several in this process ask, the last one names the successor. */
+  #ask(request: ResignRequest): void {
+    const isAsked = this.#request !== undefined;
+    this.#request = request;
+    if (isAsked) return;
+    const { transferTo } = request;
+    this.#observe({ type: 'resign-requested', election: this.name, transferTo });
+    this.#tellWork('ABORTED', `leadership of ${this.name} was asked to resign; stop the work`);
+  }
+
+  #tellWork(code: 'LOST' | 'ABORTED', message: string): void {
+    if (this.signal.aborted) return;
+    this.#inWork(() => this.#stop.abort(new LeaseholdError(code, message)));
+  }
+
+  #end(code: 'LOST' | 'ABORTED', message: string): void {
+    this.#tellWork(code, message);
+    // The election remembers its last term.
+    this.#context = undefined;
+    this.#cancelGrace?.();
+    this.lease.refusePublications(this.#notPublished(code));
+    this.#onEnd();
+  }
+
+  #notPublished(code: 'LOST' | 'ABORTED'): LeaseholdError {
+    return new LeaseholdError(code, `leadership of ${this.name} ended: nothing is published`);
+  }
+
+  #resign(transferTo: string | undefined): Promise<void> {
+    if (!this.#resigning) {
+      const over: PromiseWithResolvers<void> = Promise.withResolvers();
+      // Set first: the work may call resign() when its signal aborts.
+      this.#resigning = over.promise;
+      over.resolve(this.#release(transferTo));
+    }
+    return this.#resigning;
+  }
+
+  async #release(transferTo: string | undefined): Promise<void> {
+    if (!this.valid) return;
+    this.resignedAt = this.#clock.now();
+    this.#end('ABORTED', `leadership of ${this.name} was resigned`);
+    const stoodFor = this.#isLast ? this.#clock.now() - this.#candidate.since : undefined;
+    if (!(await this.lease.release(transferTo, stoodFor))) return;
+    this.resignedAt = this.#clock.now();
+    this.#observe({ type: 'leadership-released', election: this.name, transferTo });
+  }
+}

@@ -1,0 +1,336 @@
+import { linked, unlessAborted } from '../../util/abort.ts';
+import { inBackground, pause } from '../../util/clock.ts';
+import { closed, isLeaseholdError, LeaseholdError } from '../../util/errors.ts';
+import { Wakeup } from '../../util/wakeup.ts';
+import { foundBy } from '../../kube/status-error.ts';
+import { leaseName, newMetadata } from '../../protocol/lease-name.ts';
+import { formatMetadata, MEMBER_FIELD, type Metadata } from '../../protocol/metadata.ts';
+import { parseRecord, recordIn } from '../../protocol/record.ts';
+import type { Status, StatusOptions } from '../../protocol/status.ts';
+import { LeaseView } from '../../kube/lease/lease-view.ts';
+import { Trouble } from '../../kube/lease/trouble.ts';
+import { acquire } from '../lock/acquisition.ts';
+import type { Attempt, LockContext, LockTarget } from '../lock/context.ts';
+import { expire, mayRemain } from '../lock/release.ts';
+import {
+  changeBetween,
+  membersOf,
+  type GroupState,
+  type Member,
+  EnteredMembership,
+  type Membership,
+} from './member.ts';
+import { dropDead } from './neighbors.ts';
+
+/** In case the watch misses a change. */
+const POLL_MS = 60_000;
+/** Those who only follow the group may be thousands: they leave the dead to its members, and read this many times less. */
+const POLLS_OF_FOLLOWERS = 30;
+
+export interface JoinOptions {
+  /**
+   * Data for the other members, such as an address: at most 256 characters as JSON, where a space counts as 6. It
+   * cannot change while the member stays.
+   */
+  readonly metadata?: Metadata;
+  /** Ends the attempt to join while the API server cannot be reached. */
+  readonly signal?: AbortSignal;
+}
+
+export interface ObserveOptions {
+  /** Ends the observation. */
+  readonly signal?: AbortSignal;
+}
+
+/**
+ * Processes that know each other. A member that dies is removed after a TTL. Create it with {@link Leasehold.group}.
+ */
+export class Group {
+  readonly name: string;
+  /** @internal The members as far as known, while the group is followed. */
+  known: readonly Member[] | undefined;
+  /** @internal A lasting refusal of the API server, because of which the group cannot be followed. */
+  refusal: LeaseholdError | undefined;
+  /** The record, seen as a shared lock. */
+  readonly #target: LockTarget;
+  readonly #trouble: Trouble;
+  /** Also those that are over, while the record may still name them. */
+  readonly #memberships = new Set<EnteredMembership>();
+  readonly #joining = new Set<Promise<unknown>>();
+  readonly #closing = new AbortController();
+  readonly #listeners = new Set<() => void>();
+  /** The watch runs while anybody in this process needs it: members, observers, and those who only follow the group. */
+  #users = 0;
+  #followers = 0;
+  #stop: () => void = () => undefined;
+
+  /** @internal */
+  constructor(context: LockContext, original: string) {
+    this.name = original;
+    const name = leaseName(original);
+    const view = new LeaseView(context.api, name.lease, context.parts);
+    this.#target = { context, name, spec: { mode: 'shared', more: MEMBER_FIELD }, view };
+    this.#trouble = new Trouble(context, name.lease, { what: this.#what });
+  }
+
+  /**
+   * Makes this process a member. Retries while the API server cannot be reached. A process may be a member several
+   * times.
+   *
+   * @example
+   * ```ts
+   * await using membership = await leasehold.group('workers').join({
+   *   metadata: { address: '10.0.0.7:8080' },
+   * });
+   * membership.signal.addEventListener('abort', () => console.error('not a member any more'));
+   * ```
+   * @throws LeaseholdError as {@link Lock.acquire}
+   */
+  async join({ metadata = {}, signal }: JoinOptions = {}): Promise<Membership> {
+    const copy = Object.freeze({ ...metadata });
+    const data = formatMetadata(metadata);
+    if (this.#closing.signal.aborted) throw closed();
+    const joining = this.#join(data, copy, signal);
+    const over = joining.catch(() => undefined).finally(() => this.#joining.delete(over));
+    this.#joining.add(over);
+    const membership = await unlessAborted(joining, signal);
+    if (membership) return membership;
+    // If it joins after `signal` has aborted, it leaves again.
+    joining.then(
+      (late) => late.leave(),
+      () => undefined,
+    );
+    throw this.#aborted('joining', signal);
+  }
+
+  /**
+   * The current members. A dead member is listed for up to a TTL. Sends one GET.
+   *
+   * @throws LeaseholdError as {@link Lock.status}, or `NAMESPACE_NOT_FOUND`
+   */
+  async members({ signal }: ObserveOptions = {}): Promise<readonly Member[]> {
+    if (this.#closing.signal.aborted) throw closed();
+    const members = await unlessAborted(this.#read(signal), signal);
+    if (members) return members;
+    throw this.#aborted('reading', signal);
+  }
+
+  /** The members as `holders`: see {@link Lock.status}. */
+  async status(options: StatusOptions = {}): Promise<Status> {
+    const { name, context } = this.#target;
+    const metadata = newMetadata('lock', name, context.api.namespace);
+    return context.status.ofLease({ metadata }, options);
+  }
+
+  /**
+   * Yields the current members, and then the members after each change. Ends when `signal` aborts, when the client is
+   * closed, or when the loop is left. Needs no membership.
+   *
+   * @example
+   * ```ts
+   * for await (const { members, joined, left } of leasehold.group('workers').observe()) {
+   *   console.log(`${members.length} members, ${joined.length} new, ${left.length} gone`);
+   * }
+   * ```
+   * @throws LeaseholdError `FORBIDDEN`, `NAMESPACE_NOT_FOUND` or `API_ERROR`, also in the middle of the loop
+   */
+  async *observe({ signal }: ObserveOptions = {}): AsyncGenerator<GroupState, void, undefined> {
+    if (this.#closing.signal.aborted) return;
+    const { signal: end, unlink } = linked([signal, this.#closing.signal]);
+    const wakeup = new Wakeup();
+    end.addEventListener('abort', wakeup.wake);
+    const unuse = this.#use(false, wakeup.wake);
+    let told: readonly Member[] | undefined;
+    let wasWoken = false;
+    try {
+      while (!end.aborted) {
+        const members = this.known;
+        // With this refusal no more changes are received. One from before this call may be outdated.
+        if (this.refusal && wasWoken) throw this.refusal;
+        if (members && members !== told) {
+          const change = changeBetween(told ?? [], members);
+          const isNew = told === undefined || change.joined.length + change.left.length > 0;
+          told = members;
+          if (isNew) {
+            yield change;
+            continue;
+          }
+        }
+        await wakeup.wait();
+        wasWoken = true;
+      }
+    } finally {
+      unlink();
+      end.removeEventListener('abort', wakeup.wake);
+      unuse();
+    }
+  }
+
+  /**
+   * Calls `listener` when the members may have changed, and when requests fail, until the returned function is called.
+   *
+   * @internal
+   */
+  follow(listener: () => void): () => void {
+    return this.#use(true, listener);
+  }
+
+  /** @internal Leaves it. */
+  async close(): Promise<void> {
+    this.#closing.abort();
+    await Promise.all(this.#joining);
+    await Promise.all([...this.#memberships].map((membership) => membership.leave()));
+  }
+
+  async #join(
+    data: string,
+    metadata: Metadata,
+    signal: AbortSignal | undefined,
+  ): Promise<Membership> {
+    const closing = this.#closing.signal;
+    const { signal: stop, unlink } = linked([signal, closing]);
+    const unuse = this.#use(false);
+    let attempt: Attempt | undefined;
+    const begins = (next: Attempt): void => {
+      void this.#expire(attempt);
+      attempt = next;
+    };
+    try {
+      const grant = await acquire(this.#target, stop, data, { begins });
+      const membership = new EnteredMembership(this.#target, grant, metadata, () => {
+        void this.#expire(attempt).then(() => this.#memberships.delete(membership));
+        unuse();
+      });
+      this.#memberships.add(membership);
+      return membership;
+    } catch (error) {
+      unuse();
+      void this.#expire(attempt);
+      if (closing.aborted && !signal?.aborted) throw closed();
+      if (!isLeaseholdError(error, 'ABORTED')) throw error;
+      throw this.#aborted('joining', signal);
+    } finally {
+      unlink();
+    }
+  }
+
+  /** Removes the entry later, if its session is lost before it has left the record. */
+  async #expire(attempt: Attempt | undefined): Promise<void> {
+    if (!mayRemain(attempt)) return;
+    const { clock } = this.#target.context.parts;
+    await inBackground(clock, () => expire(this.#target, attempt, this.#closing.signal));
+  }
+
+  #aborted(what: string, signal: AbortSignal | undefined): LeaseholdError {
+    const cause: unknown = signal?.reason;
+    return new LeaseholdError('ABORTED', `${what} group ${this.name} was aborted`, { cause });
+  }
+
+  async #read(signal: AbortSignal | undefined): Promise<readonly Member[]> {
+    const { context, name } = this.#target;
+    const outcome = foundBy(await context.api.get(name.lease, { signal }), this.#what);
+    return outcome ? membersOf(parseRecord(outcome.body), context.deaths.isDead) : [];
+  }
+
+  get #what(): string {
+    return `group ${this.#target.name.lease}`;
+  }
+
+  #use(isFollower: boolean, listener?: () => void): () => void {
+    const follows = isFollower ? 1 : 0;
+    if (listener) this.#listeners.add(listener);
+    this.#users += 1;
+    this.#followers += follows;
+    if (this.#users === 1) this.#start();
+    let inUse = true;
+    return () => {
+      if (!inUse) return;
+      inUse = false;
+      if (listener) this.#listeners.delete(listener);
+      this.#users -= 1;
+      this.#followers -= follows;
+      if (this.#users === 0) this.#stop();
+    };
+  }
+
+  #start(): void {
+    const { view, context } = this.#target;
+    const look = (): void => this.#look();
+    const unsubscribe = [view.subscribe(look), context.deaths.subscribe(look)];
+    this.refusal = undefined;
+    // A member may have left after the last watch had ended.
+    view.forget();
+    view.startWatch();
+    const stopping = new AbortController();
+    void inBackground(context.parts.clock, () => this.#poll(stopping.signal));
+    this.#stop = () => {
+      stopping.abort();
+      for (const one of unsubscribe) one();
+      view.stopWatch();
+      // What was seen is outdated when somebody follows the group again.
+      view.forget();
+      this.known = undefined;
+    };
+  }
+
+  async #poll(stop: AbortSignal): Promise<void> {
+    const { view, context } = this.#target;
+    for (let poll = 1; ; poll += 1) {
+      await pause(context.parts.clock, POLL_MS, stop);
+      if (stop.aborted) return;
+      if (this.#users === this.#followers && poll % POLLS_OF_FOLLOWERS > 0) continue;
+      await view.read({ signal: stop });
+      // If the Lease is not a group or cannot be read, nobody is removed.
+      await dropDead(this.#target, stop).catch(() => undefined);
+    }
+  }
+
+  #look(): void {
+    const { view, context } = this.#target;
+    const state = view.state();
+    const record = recordIn(state?.lease);
+    if (state) this.#see(record ? membersOf(record, context.deaths.isDead) : []);
+    this.refusal = this.#trouble.ofWatch(view);
+    for (const listener of [...this.#listeners]) listener();
+  }
+
+  #see(members: readonly Member[]): void {
+    const { joined, left } = changeBetween(this.known ?? [], members);
+    if (this.known && joined.length + left.length === 0) return;
+    this.known = members;
+    this.#target.context.parts.observe({
+      type: 'group-changed',
+      group: this.name,
+      members: members.length,
+      joined: joined.map(({ id }) => id),
+      left: left.map(({ id }) => id),
+    });
+  }
+}
+
+export class Groups {
+  readonly #context: LockContext;
+  readonly #groups = new Map<string, Group>();
+  #closing: Promise<unknown> | undefined;
+
+  constructor(context: LockContext) {
+    this.#context = context;
+  }
+
+  /** Returns the same object for the same name. */
+  group(name: string): Group {
+    const { lease } = leaseName(name);
+    let group = this.#groups.get(lease);
+    if (!group) {
+      group = new Group(this.#context, name);
+      this.#groups.set(lease, group);
+      if (this.#closing) void group.close();
+    }
+    return group;
+  }
+
+  async close(): Promise<void> {
+    this.#closing ??= Promise.all([...this.#groups.values()].map((group) => group.close()));
+    await this.#closing;
+  }
+}

@@ -1,0 +1,153 @@
+import type { Entry } from '../../protocol/entry.ts';
+import { isMember, metadataOf, type Metadata } from '../../protocol/metadata.ts';
+import type { LockRecord } from '../../protocol/record.ts';
+import type { Observer } from '../../util/events.ts';
+import type { Grant, LockTarget } from '../lock/context.ts';
+import { Hold } from '../lock/held.ts';
+import { HolderEntry } from '../lock/holder-entry.ts';
+import { Neighbours } from './neighbors.ts';
+
+/** A living member of a group. */
+export interface Member {
+  /** Identifies this membership. A process that joins again gets a new id. */
+  readonly id: string;
+  readonly metadata: Metadata;
+  /** Name of the Lease of its session, which starts with the name of its Pod or host. */
+  readonly session: string;
+  /** Orders members by when they joined. Members that one write has admitted have the same value; use the id then. */
+  readonly arrival: bigint;
+  /** When it joined, by the clock of the process that admitted it. For people. */
+  readonly since: Date | undefined;
+}
+
+/** The current members, and the changes since the last state. */
+export interface GroupState {
+  /** Ordered by id. */
+  readonly members: readonly Member[];
+  readonly joined: readonly Member[];
+  /** Members that left, were lost or died. */
+  readonly left: readonly Member[];
+}
+
+/** The members ordered by id. Readers of a lock with the same name do not count. */
+export function membersOf(record: LockRecord, isDead: (entry: Entry) => boolean): Member[] {
+  const members: Member[] = [];
+  for (const entry of record.holders) {
+    if (!isMember(entry) || isDead(entry)) continue;
+    const { id, session } = entry;
+    const metadata = metadataOf(entry) ?? {};
+    // The creator of the record gets its fencing token with the next write. Until then it is the current version.
+    const arrival = entry.fence ?? record.version;
+    const since = entry.since === undefined ? undefined : new Date(entry.since);
+    members.push({ id, metadata, session, arrival, since });
+  }
+  return members;
+}
+
+export function changeBetween(before: readonly Member[], members: readonly Member[]): GroupState {
+  const was = new Set(before.map(({ id }) => id));
+  const is = new Set(members.map(({ id }) => id));
+  return {
+    members,
+    joined: members.filter(({ id }) => !was.has(id)),
+    left: before.filter(({ id }) => !is.has(id)),
+  };
+}
+
+/** The membership of this process in a group, until it leaves or is lost. */
+export interface Membership extends AsyncDisposable {
+  readonly group: string;
+  /** The id by which others know this member. */
+  readonly id: string;
+  readonly metadata: Metadata;
+  /** Whether it is still a member, by our own clock. */
+  readonly valid: boolean;
+  /** Aborts with a {@link LeaseholdError} `LOST` when the membership is lost. Join again to become a new member. */
+  readonly signal: AbortSignal;
+  /**
+   * After a loss: leaves the group if that was because somebody deleted the session, as others would count it for a ttl.
+   *
+   * @internal
+   * @returns whether it was
+   */
+  withdraw(): Promise<boolean>;
+  /**
+   * Leaves the group. Resolves when the API server has confirmed that, or when the session has ended. Never rejects.
+   * Further calls do nothing.
+   */
+  leave(): Promise<void>;
+}
+
+/** A membership that is a shared hold of the group's record. */
+export class EnteredMembership implements Membership {
+  readonly group: string;
+  readonly metadata: Metadata;
+  readonly #hold: Hold<HolderEntry>;
+  readonly #neighbours: Neighbours;
+  readonly #observe: Observer;
+  readonly #onOver: () => void;
+
+  constructor(target: LockTarget, grant: Grant, metadata: Metadata, onOver: () => void) {
+    this.group = target.name.original;
+    this.metadata = metadata;
+    this.#observe = target.context.parts.observe;
+    this.#onOver = onOver;
+    const entry = new HolderEntry(
+      target,
+      grant,
+      (reason) => this.#lost(reason),
+      // The group itself watches the record.
+      () => true,
+    );
+    this.#hold = new Hold(entry, { release: () => this.#leave() });
+    entry.holds.set(this.#hold, grant.attempt.data);
+    this.#neighbours = new Neighbours(target, this.id);
+    this.#observe({ type: 'member-joined', group: this.group, member: this.id });
+  }
+
+  get id(): string {
+    return this.#hold.entry.id;
+  }
+
+  get valid(): boolean {
+    return this.#hold.valid;
+  }
+
+  get signal(): AbortSignal {
+    return this.#hold.signal;
+  }
+
+  leave(): Promise<void> {
+    return this.#hold.release();
+  }
+
+  async withdraw(): Promise<boolean> {
+    const { entry } = this.#hold;
+    await entry.takeOut();
+    return entry.attempt.session.isDeleted;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.leave();
+  }
+
+  async #leave(): Promise<void> {
+    if (this.#hold.loss) {
+      await this.#hold.entry.takeOut();
+      return;
+    }
+    this.#neighbours.stop();
+    const confirmed = await this.#hold.entry.release();
+    this.#observe({ type: 'member-left', group: this.group, member: this.id, confirmed });
+    this.#onOver();
+  }
+
+  #lost(reason: string): void {
+    this.#neighbours.stop();
+    this.#hold.entry.lost(reason, {
+      event: { type: 'membership-lost', group: this.group, member: this.id, reason },
+      message: `the membership of group ${this.group} was lost: ${reason}; join again to become a new member`,
+    });
+    this.#onOver();
+  }
+}

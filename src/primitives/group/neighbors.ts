@@ -1,0 +1,173 @@
+import { isLeaseholdError } from '../../util/errors.ts';
+import { soon } from '../../util/soon.ts';
+import { FORMAT_VERSION, type Entry } from '../../protocol/entry.ts';
+import { recordIn, parseRecord } from '../../protocol/record.ts';
+import { settle } from '../../protocol/settle.ts';
+import { change } from '../../kube/lease/compare-and-swap.ts';
+import { Trouble } from '../../kube/lease/trouble.ts';
+import type { LockTarget } from '../lock/context.ts';
+import { settleNow, writeSettlement } from '../lock/writes.ts';
+import { FollowedSessions } from '../../session/followed-sessions.ts';
+
+/** Each member watches the sessions of the next two. So a group of n members needs 2n watches and not n². */
+const FOLLOWED = 2;
+/**
+ * Members on one node often die together. So after a death each member watches this many, and one
+ * more for each dead member that it has found. So does one that joins so few: all of them may have died before.
+ */
+const FOLLOWED_IN_ALARM = 16;
+/** How long an alarm lasts, in TTLs. Sessions that died together are found within one TTL. */
+const ALARM_TTLS = 3;
+/** Many members may come and go at once. The selection is updated at most once in this time. */
+const LOOK_EVERY_MS = 1_000;
+
+/**
+ * Watches the sessions of the next members, in a ring ordered by id. Removes dead ones from the
+ * record by the same settlement that waiters of a lock write.
+ */
+export class Neighbours {
+  readonly #target: LockTarget;
+  readonly #me: string;
+  readonly #followed: FollowedSessions;
+  readonly #unsubscribe: () => void;
+  readonly #stopping = new AbortController();
+  /** Dead members that it has found in this alarm. */
+  readonly #found = new Set<string>();
+  #alarmUntil = 0;
+  /** Whether etcd was restored from a backup. Then the record may contain members that have left since. */
+  #isRestored = false;
+  #version = 0n;
+  /** The entries whose owners were asked about them, and when each session was asked last. */
+  readonly #challenged = new Set<string>();
+  readonly #challengedAt = new Map<string, number>();
+  #cancelLook: (() => void) | undefined;
+  #removing = false;
+
+  /** @param me - the attempt id of our own membership */
+  constructor(target: LockTarget, me: string) {
+    this.#target = target;
+    this.#me = me;
+    const { view, context, name } = target;
+    this.#unsubscribe = view.subscribe(() => {
+      this.#isRestored ||= view.version < this.#version;
+      this.#version = view.version;
+      this.#lookSoon();
+    });
+    this.#followed = new FollowedSessions(
+      context.deaths,
+      name.original,
+      () => void this.#removeDead(),
+    );
+    const { holders } = recordIn(view.state()?.lease) ?? { holders: [] };
+    if (holders.length <= FOLLOWED_IN_ALARM) this.#alarm(holders);
+    // It may find that our own session is lost, which stops this.
+    soon(() => this.#look());
+  }
+
+  stop(): void {
+    this.#stopping.abort();
+    this.#cancelLook?.();
+    this.#unsubscribe();
+    this.#followed.stop();
+  }
+
+  #lookSoon(): void {
+    const { clock } = this.#target.context.parts;
+    this.#cancelLook ??= clock.schedule(LOOK_EVERY_MS, () => {
+      this.#cancelLook = undefined;
+      this.#look();
+    });
+  }
+
+  #look(): void {
+    const record = recordIn(this.#target.view.state()?.lease);
+    if (!record || this.#stopping.signal.aborted) return;
+    const { sessions, parts } = this.#target.context;
+    const isAlarm = parts.clock.now() < this.#alarmUntil;
+    if (!isAlarm) this.#found.clear();
+    const most = isAlarm ? FOLLOWED_IN_ALARM + this.#found.size : FOLLOWED;
+    const at = record.holders.findIndex(({ id }) => id === this.#me);
+    const others = [...record.holders.slice(at + 1), ...record.holders.slice(0, at + 1)].filter(
+      (entry) => entry.version <= FORMAT_VERSION && !sessions.standsFor(entry),
+    );
+    const next = others.slice(0, most);
+    this.#followed.follow(next);
+    const postponed = this.#isRestored ? next.filter((entry) => !this.#challenge(entry)) : [];
+    if (isAlarm || postponed.length > 0) this.#lookSoon();
+    sessions.disownStrays(record.holders);
+    void this.#removeDead();
+  }
+
+  /** Returns false if it has to do that later: there is room for one question in a session, until its next renewal. */
+  #challenge(entry: Entry): boolean {
+    if (this.#challenged.has(entry.id)) return true;
+    const { deaths, parts } = this.#target.context;
+    const now = parts.clock.now();
+    const last = this.#challengedAt.get(entry.session) ?? -Infinity;
+    if (now < last + (entry.ttl * 1_000) / 2) return false;
+    this.#challenged.add(entry.id);
+    this.#challengedAt.set(entry.session, now);
+    void deaths.challenge(entry);
+    return true;
+  }
+
+  /** Removes the dead members, until there are none. */
+  async #removeDead(): Promise<void> {
+    if (this.#removing) return;
+    this.#removing = true;
+    const { context, view, name } = this.#target;
+    const { clock } = context.parts;
+    const how = {
+      ...{ view, clock, signal: this.#stopping.signal },
+      pace: Trouble.silent({ api: context.api, clock }, name.lease),
+    };
+    try {
+      await change<undefined>(how, (lease) => {
+        const record = recordIn(lease);
+        const dead = record?.holders.filter(context.deaths.isDead) ?? [];
+        if (!record || dead.length === 0) return { result: undefined };
+        this.#died(dead);
+        const settlement = settle(record, context.deaths.isDead);
+        if (settlement.action === 'none') return { result: undefined };
+        return { write: () => settleNow(this.#target, record, settlement) };
+      });
+    } catch (error) {
+      // If it is refused, others may do it, or it is tried again after the next change.
+      if (!isLeaseholdError(error)) throw error;
+    } finally {
+      this.#removing = false;
+    }
+  }
+
+  #died(dead: readonly Entry[]): void {
+    if (dead.every(({ id }) => this.#found.has(id))) return;
+    for (const { id } of dead) this.#found.add(id);
+    this.#alarm(dead);
+    this.#lookSoon();
+  }
+
+  #alarm(entries: readonly Entry[]): void {
+    const ttl = Math.max(0, ...entries.map((entry) => entry.ttl)) * 1_000;
+    this.#alarmUntil = this.#target.context.parts.clock.now() + ALARM_TTLS * ttl;
+  }
+}
+
+/**
+ * Removes dead members, for processes that only observe the group. Members do this themselves, but
+ * not if all of them have died. It checks one member, and the others only if that one is dead.
+ */
+export async function dropDead(target: LockTarget, signal: AbortSignal): Promise<void> {
+  const { context, view, name } = target;
+  const { deaths, sessions, parts } = context;
+  const lease = view.state()?.lease;
+  if (!lease) return;
+  const record = parseRecord(lease);
+  const members = record.holders.filter(({ version }) => version <= FORMAT_VERSION);
+  const one = members[Math.floor(parts.random() * members.length)];
+  if (!one || members.some((entry) => sessions.standsFor(entry))) return;
+  if (!(await deaths.provenDeadNow(one, name.original, signal))) return;
+  await Promise.all(members.map((entry) => deaths.provenDeadNow(entry, name.original, signal)));
+  const settlement = settle(record, deaths.isDead);
+  // If this write fails, others were faster, or the next look tries again.
+  if (settlement.action !== 'none') await writeSettlement(target, record, settlement);
+}

@@ -1,0 +1,53 @@
+import type { Entry } from '../../protocol/entry.ts';
+import { LeaseholdError } from '../../util/errors.ts';
+import { contradicts } from '../../protocol/mode.ts';
+import { parseRecord, type LockRecord } from '../../protocol/record.ts';
+import type { LockTarget } from './context.ts';
+
+/** Whether an entry of a living process uses this name for something else, such as a semaphore of another size. */
+export function isDisputed({ spec, context }: LockTarget, record: LockRecord): boolean {
+  return disputers(record, spec, context.deaths.isDead).length > 0;
+}
+
+/**
+ * Reads the sessions of those entries. If such a process is dead, its entry is a leftover, as of the time before an update,
+ * and the caller can wait until it expires. The record is read again, too, as the entry may have gone meanwhile.
+ */
+export async function checkUndisputed(
+  { spec, context, name, view }: LockTarget,
+  record: LockRecord,
+  signal?: AbortSignal,
+): Promise<void> {
+  for (const entry of disputers(record, spec, context.deaths.isDead)) {
+    if (!(await context.deaths.seemsAlive(entry, signal))) continue;
+    const read = await view.read({ signal });
+    if (read.kind !== 'done' || !isIn(parseRecord(read.body), entry)) continue;
+    throw new LeaseholdError(
+      'PERMITS_DISAGREE',
+      `${name.original} is ${described(spec)} here, and ${described(entry)} to session ${entry.session}: let all programs state the same number of permits, or change it for all with: leasehold resize; and give other locks other names`,
+    );
+  }
+}
+
+function isIn({ holders, queue }: LockRecord, { id }: Entry): boolean {
+  return [...holders, ...queue].some((entry) => entry.id === id);
+}
+
+function disputers(
+  record: LockRecord,
+  spec: LockTarget['spec'],
+  isDead: (entry: Entry) => boolean,
+): Entry[] {
+  const all = [...record.holders, ...record.queue];
+  return all.filter((entry) => contradicts(spec, entry) && !isDead(entry));
+}
+
+function described({
+  mode,
+  of,
+}: {
+  readonly mode: string;
+  readonly of?: number | undefined;
+}): string {
+  return mode === 'permit' ? `a semaphore of ${String(of)} permits` : 'a lock';
+}

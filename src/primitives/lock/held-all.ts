@@ -1,0 +1,71 @@
+import { linked } from '../../util/abort.ts';
+import type { Held } from './held.ts';
+
+/** Several locks that this process holds together, until it releases them or loses one of them. */
+export interface HeldAll<N extends string = string> extends AsyncDisposable {
+  /**
+   * The fencing token of each lock, by the name that you gave: see {@link Held.fence}. With each write, send the token
+   * of the lock that protects the data.
+   */
+  readonly fences: Readonly<Record<N, bigint>>;
+  /** Whether this process still holds all of them, by its own clock. */
+  readonly valid: boolean;
+  /** Milliseconds until the first of them is lost if no further renewal succeeds. 0 when one is lost. */
+  readonly validFor: number;
+  /** Aborts when one of the locks is lost or the client closes: see {@link Held.signal}. */
+  readonly signal: AbortSignal;
+  /** Aborts when somebody asks for one of the locks: see {@link Held.releaseRequested}. */
+  readonly releaseRequested: AbortSignal;
+  /** Releases all of them, the last one first, as {@link Held.release}. */
+  release(): Promise<void>;
+}
+
+export class HoldAll<N extends string> implements HeldAll<N> {
+  readonly fences: Readonly<Record<N, bigint>>;
+  /** In the order in which they were acquired. */
+  readonly holds: readonly Held[];
+  #linked: ReturnType<typeof linked> | undefined;
+  #requests: ReturnType<typeof linked> | undefined;
+  #releasing: Promise<void> | undefined;
+
+  /** @param byName - some under several names */
+  constructor(holds: readonly Held[], byName: ReadonlyMap<N, Held>) {
+    this.holds = holds;
+    const fences = Object.create(null) as Record<N, bigint>;
+    for (const [name, { fence }] of byName) fences[name] = fence;
+    this.fences = Object.freeze(fences);
+  }
+
+  get valid(): boolean {
+    return !this.#releasing && this.holds.every(({ valid }) => valid);
+  }
+
+  get validFor(): number {
+    return this.valid ? Math.min(...this.holds.map(({ validFor }) => validFor)) : 0;
+  }
+
+  get signal(): AbortSignal {
+    this.#linked ??= linked(this.holds.map(({ signal }) => signal));
+    return this.#linked.signal;
+  }
+
+  get releaseRequested(): AbortSignal {
+    this.#requests ??= linked(this.holds.map(({ releaseRequested }) => releaseRequested));
+    return this.#requests.signal;
+  }
+
+  release(): Promise<void> {
+    this.#requests?.unlink();
+    this.#releasing ??= releaseAll(this.holds).then(() => this.#linked?.unlink());
+    return this.#releasing;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.release();
+  }
+}
+
+/** All at once, the last one first: a process that waits for several of them should not get the first and wait on. */
+export async function releaseAll(holds: readonly Held[]): Promise<void> {
+  await Promise.all([...holds].reverse().map((held) => held.release()));
+}

@@ -1,0 +1,192 @@
+import { linked, unlessAborted } from '../../util/abort.ts';
+import { atMostOf, hintOfSeconds, limitOf } from '../../util/duration.ts';
+import { LeaseholdError, isLeaseholdError } from '../../util/errors.ts';
+import type { Status, StatusOptions } from '../../protocol/status.ts';
+import type { Ended } from '../../util/work-result.ts';
+import type { LockContext } from './context.ts';
+import { heldAtMost, type Held } from './held.ts';
+import { HoldAll, releaseAll, type HeldAll } from './held-all.ts';
+import type { AcquireOptions, Lock, TryOptions } from './lock.ts';
+import { runInside } from './run-inside.ts';
+import { untilGivenBack } from './until-held.ts';
+
+/** One of the locks, and the names that were given for it. */
+export interface LockOfAll<N extends string> {
+  readonly lock: Lock;
+  readonly names: readonly N[];
+}
+
+/**
+ * Several locks that are held together or not at all. They are acquired in the order of their Lease names, so programs
+ * that take several locks only in this way cannot deadlock. Create it with {@link Leasehold.lockAll}.
+ */
+export class LockAll<N extends string = string> {
+  /** The names that you gave, without duplicates. */
+  readonly names: readonly N[];
+  readonly #locks: readonly LockOfAll<N>[];
+  readonly #context: LockContext;
+
+  /**
+   * @internal
+   * @param locks - in the order in which they are acquired
+   */
+  constructor(names: readonly N[], locks: readonly LockOfAll<N>[], context: LockContext) {
+    this.names = names;
+    this.#locks = locks;
+    this.#context = context;
+  }
+
+  /**
+   * Holds all of the locks while `work` runs, and releases them afterwards.
+   *
+   * @example
+   * ```ts
+   * await leasehold.lockAll(['account-17', 'account-4']).run(async ({ signal, fences }) => {
+   *   await sendInvoices({ signal, fence: fences['account-17'] });
+   * });
+   * ```
+   * @throws as {@link Lock.run}
+   */
+  async run<T>(
+    work: ((held: HeldAll<N>) => T | Promise<T>) & Ended<T>,
+    options: AcquireOptions = {},
+  ): Promise<T> {
+    return this.runHolding(() => this.acquire(options), work);
+  }
+
+  /**
+   * @internal
+   * As {@link LockAll.run}, with the locks that `acquire` gets.
+   */
+  async runHolding<T>(
+    acquire: () => Promise<HeldAll<N>>,
+    work: (held: HeldAll<N>) => T | Promise<T>,
+  ): Promise<T> {
+    return this.#context.works.run(`locks ${this.names.join(', ')}`, async () => {
+      const held = await acquire();
+      try {
+        const holds = held instanceof HoldAll ? held.holds : [];
+        const places = new Map(holds.map((one, index) => [this.#placeOf(index), one]));
+        return await runInside(places, () => work(held));
+      } finally {
+        await held.release();
+      }
+    });
+  }
+
+  /**
+   * Waits for all of the locks. `timeout` applies to all of them together. While it waits for a later lock, it holds
+   * the earlier ones. If it fails to get one or loses one, it releases all of them and fails with that error.
+   *
+   * @throws LeaseholdError `LOST`, and those of {@link Lock.acquire}
+   */
+  async acquire(options: AcquireOptions = {}): Promise<HeldAll<N>> {
+    return this.#together(await this.#acquireEach(options));
+  }
+
+  /**
+   * Takes all of the locks if all are free. If one is taken, it releases the others and resolves with undefined.
+   *
+   * @throws LeaseholdError `LOST`, and those of {@link Lock.tryAcquire}
+   */
+  async tryAcquire(options: TryOptions = {}): Promise<HeldAll<N> | undefined> {
+    const { atMost, ...each } = options;
+    const limit = atMostOf(atMost);
+    const holds: Held[] = [];
+    let isComplete = false;
+    try {
+      for (const { lock } of this.#locks) {
+        const held = await lock.tryAcquire(each);
+        if (!held) return undefined;
+        holds.push(held);
+      }
+      assertValid(holds);
+      isComplete = true;
+    } finally {
+      // A caller that has given up does not wait for the releases.
+      if (!isComplete) await unlessAborted(releaseAll(holds), options.signal);
+    }
+    // All of them end together.
+    for (const held of holds) heldAtMost(held, limit);
+    return this.#together(holds);
+  }
+
+  /** The status of each lock, in the order of `names`: see {@link Lock.status}. */
+  async status(options: StatusOptions = {}): Promise<readonly Status[]> {
+    const locks = this.names.flatMap(
+      (name) => this.#locks.find(({ names }) => names.includes(name)) ?? [],
+    );
+    return Promise.all(locks.map(({ lock }) => lock.status(options)));
+  }
+
+  /** Acquires them in their order: all, or it releases those that it has and fails. */
+  async #acquireEach({ atMost, ...options }: AcquireOptions): Promise<readonly Held[]> {
+    const limit = atMostOf(atMost);
+    const timeout = limitOf(options.timeout);
+    const { clock } = this.#context.parts;
+    const until = timeout === undefined ? undefined : clock.now() + timeout;
+    const holds: Held[] = [];
+    try {
+      for (const { lock } of this.#locks) {
+        const left = until === undefined ? Infinity : Math.max(0, Math.ceil(until - clock.now()));
+        const timeout = left === Infinity ? left : (`${String(left)}ms` as const);
+        holds.push(await acquireBeside(holds, lock, { ...options, timeout }));
+      }
+      assertValid(holds);
+      for (const held of holds) heldAtMost(held, limit);
+      return holds;
+    } catch (error) {
+      // Before the error, because the process may end after it.
+      if (holds.length > 0) await untilGivenBack(clock, releaseAll(holds));
+      const lock = this.#locks[holds.length]?.lock;
+      if (!lock || !isLeaseholdError(error, 'TIMEOUT')) throw error;
+      throw new LeaseholdError(
+        'TIMEOUT',
+        `locks ${this.names.join(', ')} were not all granted within ${String(timeout)} ms: ${error.message}${hintOfSeconds(options.timeout)}`,
+        { cause: error },
+      );
+    }
+  }
+
+  #together(holds: readonly Held[]): HeldAll<N> {
+    const byName = new Map<N, Held>();
+    for (const [index, held] of holds.entries()) {
+      for (const name of this.#locks[index]?.names ?? []) byName.set(name, held);
+    }
+    return new HoldAll(holds, byName);
+  }
+
+  #placeOf(index: number): string {
+    const one = this.#locks[index];
+    if (!one) throw new RangeError(`there is no lock ${String(index)}`);
+    return one.lock.place;
+  }
+}
+
+/** Acquires the next lock; gives up if one of those that are held is lost. */
+async function acquireBeside(
+  holds: readonly Held[],
+  lock: Lock,
+  options: AcquireOptions,
+): Promise<Held> {
+  const losses = holds.map(({ signal }) => signal);
+  const { signal, unlink } = linked([options.signal, ...losses]);
+  try {
+    return await lock.acquireBeside(holds, { ...options, signal });
+  } catch (error) {
+    const lost = losses.find(({ aborted }) => aborted);
+    const isWanted = !options.signal?.aborted;
+    throw lost && isWanted && isLeaseholdError(error, 'ABORTED') ? lost.reason : error;
+  } finally {
+    unlink();
+  }
+}
+
+/** A process that was paused may have lost the first lock before it was granted the last. */
+function assertValid(holds: readonly Held[]): void {
+  for (const { valid, name, signal } of holds) {
+    if (valid) continue;
+    if (signal.aborted) throw signal.reason;
+    throw new LeaseholdError('LOST', `lock ${name} was lost while others were waited for`);
+  }
+}

@@ -1,0 +1,216 @@
+import type { Duration } from '../../util/duration.ts';
+import { LeaseholdError } from '../../util/errors.ts';
+import type { Metadata } from '../../protocol/metadata.ts';
+import type { Mode } from '../../protocol/mode.ts';
+import type { Status, StatusOptions } from '../../protocol/status.ts';
+import type { Ended } from '../../util/work-result.ts';
+import type { Held } from './held.ts';
+import { inside, runInside } from './run-inside.ts';
+import { heldNow, untilHeld, type DetectDeadlock, type LockBackend } from './until-held.ts';
+
+export interface LockOptions {
+  /**
+   * If the holder dies, the lock stays taken for this time, so that requests which the holder had sent can end. Whole
+   * seconds up to an hour, 0 by default. Use the same value in all programs; see `docs/locks.md`.
+   */
+  readonly lockDelay?: Duration;
+}
+
+export interface AcquireOptions {
+  /** How long to wait at most, such as `'30s'`. By default, and with `Infinity`, there is no limit. */
+  readonly timeout?: Duration;
+  /** Stops the wait. */
+  readonly signal?: AbortSignal;
+  /**
+   * Inside `run` of the same lock: share the outer hold instead of failing with `REENTRANT`. False
+   * by default.
+   */
+  readonly reentrant?: boolean;
+  /**
+   * Whether the wait fails with `DEADLOCK` if it is part of a deadlock. False by default: then only a warning is
+   * logged. Set it only if the caller keeps its other locks until the wait ends: see `docs/deadlocks.md`.
+   */
+  readonly detectDeadlock?: DetectDeadlock;
+  /**
+   * How long the lock may be held, such as `'10m'`. Then `signal` aborts with `EXPIRED`, and the lock goes to the next
+   * waiter, even if the work continues. By default there is no limit. If the lock is held for over a second, this costs
+   * one PUT.
+   */
+  readonly atMost?: Duration;
+  /**
+   * Who wants the lock and why, such as `{ change: 'CHG-4711' }`, for `leasehold describe`. At most 256 characters as
+   * JSON, in which a space counts as 6. When callers of one process hand the lock over, the metadata of the next one
+   * appears only if that holds for over a second, which costs one PUT.
+   */
+  readonly metadata?: Metadata;
+}
+
+export interface ReleaseRequest {
+  /** Why, for the holder and its log: at most 256 characters. */
+  readonly reason?: string;
+}
+
+export type TryOptions = Pick<AcquireOptions, 'signal' | 'reentrant' | 'atMost' | 'metadata'>;
+
+/**
+ * A lock between processes, granted in the order of arrival. If the holder dies, the next waiter gets it after a TTL.
+ * Create it with {@link Leasehold.lock}.
+ */
+export class Lock {
+  readonly name: string;
+  /** @internal The key of its holds in {@link inside}. */
+  readonly place: string;
+  /** The same of its holds in the other mode. */
+  readonly #opposite: string;
+  readonly #backend: LockBackend;
+
+  /**
+   * @internal
+   * @param where - tells it from all other locks of this process
+   */
+  constructor(name: string, mode: Mode, backend: LockBackend, where: string) {
+    this.name = name;
+    this.#backend = backend;
+    this.place = `${mode} ${where}`;
+    this.#opposite = `${mode === 'exclusive' ? 'shared' : 'exclusive'} ${where}`;
+  }
+
+  /**
+   * Holds the lock while `work` runs, and releases it afterwards.
+   *
+   * `work` should stop when `signal` aborts: another process can get the lock soon.
+   *
+   * @example
+   * ```ts
+   * await leasehold.lock('invoices').run(async ({ signal, fence }) => {
+   *   await sendInvoices({ signal, fence });
+   * });
+   * ```
+   * @throws what `work` throws; LeaseholdError `LOST` if the lock was lost while `work` ran; and the errors of
+   * {@link Lock.acquire}
+   */
+  async run<T>(
+    work: ((held: Held) => T | Promise<T>) & Ended<T>,
+    options: AcquireOptions = {},
+  ): Promise<T> {
+    return this.#backend.works.run(`lock ${this.name}`, async () => {
+      const held = await this.acquire(options);
+      try {
+        return await runInside(new Map([[this.place, held]]), () => work(held));
+      } finally {
+        await held.release();
+      }
+    });
+  }
+
+  /**
+   * Waits for the lock. Release it with {@link Held.release}, or declare it with `await using`.
+   *
+   * @throws LeaseholdError `TIMEOUT`, `ABORTED`, `REENTRANT`, `DEADLOCK`, `CLOSED`, `INVALID_ARGUMENT`,
+   * `FOREIGN_LEASE`, `UNREADABLE_RECORD`, `PERMITS_DISAGREE`, `FORBIDDEN`, `NAMESPACE_NOT_FOUND`,
+   * `NAMESPACE_TERMINATING` or `API_ERROR`. Retries while the API server cannot be reached.
+   */
+  async acquire(options: AcquireOptions = {}): Promise<Held> {
+    return await this.acquireBeside([], options);
+  }
+
+  /**
+   * @internal
+   * @param acquired - holds that the same call has acquired, and releases if it fails
+   */
+  acquireBeside(acquired: readonly Held[], options: AcquireOptions): Promise<Held> {
+    return untilHeld(this.#backend, options, this.#wanted(options, acquired));
+  }
+
+  /**
+   * Takes the lock if it is free. Resolves with undefined if it is taken. If the holder seems to be dead, the call
+   * waits for up to one TTL to be sure, and then for the holder's `lockDelay`.
+   *
+   * @throws LeaseholdError as {@link Lock.acquire}, except `TIMEOUT` and `DEADLOCK`; also `API_UNREACHABLE`
+   */
+  async tryAcquire(options: TryOptions = {}): Promise<Held | undefined> {
+    return heldNow(this.#backend, options, this.#wanted(options));
+  }
+
+  /**
+   * Asks the current holders to release the lock: their `held.releaseRequested` aborts. They decide whether to do it.
+   * See `docs/locks.md`.
+   *
+   * @returns the number of holders: 0 if the lock is free
+   * @throws LeaseholdError `INVALID_ARGUMENT`, `FOREIGN_LEASE`, `FORBIDDEN`, `NAMESPACE_NOT_FOUND`, `API_UNREACHABLE`
+   * or `API_ERROR`
+   */
+  async requestRelease(request: ReleaseRequest = {}): Promise<number> {
+    return this.#backend.requestRelease(request.reason);
+  }
+
+  /**
+   * Tells who holds the lock and who waits for it. The answer may be outdated when it arrives: show it, but decide by
+   * {@link Lock.tryAcquire}.
+   *
+   * Sends one GET for the lock, and one for the session of each process that holds it or waits. Of a lock server it
+   * asks the server for the first.
+   *
+   * @example
+   * ```ts
+   * const { held, holders, waiting } = await leasehold.lock('invoices').status();
+   * console.log(held ? `${holders[0]?.process} has it, ${waiting} wait` : 'free');
+   * ```
+   * @throws LeaseholdError `ABORTED`, `CLOSED`, `FOREIGN_LEASE`, `FORBIDDEN`, `API_UNREACHABLE`, `SERVER_UNREACHABLE`
+   * or `API_ERROR`
+   */
+  async status(options: StatusOptions = {}): Promise<Status> {
+    return this.#backend.status(options);
+  }
+
+  #wanted({ reentrant = false }: TryOptions, acquired: readonly Held[] = []) {
+    return { what: `lock ${this.name}`, outer: () => this.#outer(reentrant), acquired };
+  }
+
+  /** The hold of the `run` call around this one, to be shared; undefined if there is none. */
+  #outer(reentrant: boolean): Held | undefined {
+    const around = inside.getStore();
+    const outer = around?.get(this.place);
+    if (!outer?.valid) {
+      this.#refuseDeadlock(around);
+      return undefined;
+    }
+    if (reentrant) return shared(outer);
+    throw new LeaseholdError(
+      'REENTRANT',
+      `lock ${this.name} is already held by the run() that this call is inside of, and would wait for itself: pass the outer hold along, or set reentrant: true`,
+    );
+  }
+
+  /** Inside of a read, a write would wait for the end of that read, and the other way round. */
+  #refuseDeadlock(around: ReadonlyMap<unknown, Held> | undefined): void {
+    if (!around?.get(this.#opposite)?.valid) return;
+    throw new LeaseholdError(
+      'DEADLOCK',
+      `lock ${this.name} is held in the other mode by the run() that this call is inside of, and would wait for itself for ever: to write, write from the start or let the read end first; to read after a write, use downgrade()`,
+    );
+  }
+}
+
+/** The hold of a reentrant call: as the outer one, but its release does nothing. */
+function shared(outer: Held): Held {
+  const release = (): Promise<void> => Promise.resolve();
+  return {
+    name: outer.name,
+    fence: outer.fence,
+    get valid() {
+      return outer.valid;
+    },
+    get validFor() {
+      return outer.validFor;
+    },
+    get signal() {
+      return outer.signal;
+    },
+    get releaseRequested() {
+      return outer.releaseRequested;
+    },
+    release,
+    [Symbol.asyncDispose]: release,
+  };
+}

@@ -1,0 +1,120 @@
+import { closed, invalid } from '../../util/errors.ts';
+import { leaseName, newMetadata, type LeaseName } from '../../protocol/lease-name.ts';
+import { LeaseView } from '../../kube/lease/lease-view.ts';
+import { checkReason } from '../../protocol/metadata.ts';
+import { askToRelease } from './release-request.ts';
+import { findSemaphore, resize } from './resize.ts';
+import { Cohort } from './cohort.ts';
+import type { HoldSpec, LockContext } from './context.ts';
+import { LockAll, type LockOfAll } from './lock-all.ts';
+import { Lock } from './lock.ts';
+import { Semaphore } from './semaphore.ts';
+import { removeDead } from './try-once.ts';
+import type { LockBackend } from './until-held.ts';
+
+/** How many have been made, which tells the locks of one client from those of another. */
+let made = 0;
+
+/** The locks of one process in one namespace. */
+export class Locks {
+  readonly #number = (made += 1);
+  readonly #context: LockContext;
+  readonly #cohorts = new Map<string, Cohort>();
+  #closed = false;
+
+  constructor(context: LockContext) {
+    this.#context = context;
+  }
+
+  lock(original: string, spec: HoldSpec = { mode: 'exclusive' }): Lock {
+    const name = leaseName(original);
+    const where = `${String(this.#number)} ${name.lease}`;
+    return new Lock(name.original, spec.mode, this.#backend(name, spec), where);
+  }
+
+  /** These locks together, in the order of their Leases, which is the same for all programs. */
+  lockAll<N extends string>(originals: readonly N[], lockDelay?: number): LockAll<N> {
+    if (originals.length === 0) {
+      throw invalid('lockAll needs the name of at least one lock');
+    }
+    const names = [...new Set(originals)];
+    const byLease = new Map<string, LockOfAll<N>>();
+    for (const name of names) {
+      const { lease } = leaseName(name);
+      const { lock, names: others } = byLease.get(lease) ?? {
+        lock: this.lock(name, { mode: 'exclusive', lockDelay }),
+        names: [],
+      };
+      byLease.set(lease, { lock, names: [...others, name] });
+    }
+    // Not by the rules of a language, which differ from machine to machine.
+    const ordered = [...byLease].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, one]) => one);
+    return new LockAll(names, ordered, this.#context);
+  }
+
+  semaphore(original: string, permits: number, lockDelay?: number): Semaphore {
+    const name = leaseName(original);
+    const backend = this.#backend(name, { mode: 'permit', of: permits, lockDelay });
+    const { api, parts } = this.#context;
+    const workshop = { api, clock: parts.clock };
+    const toSize = async (limit: number): Promise<void> => {
+      this.#checkOpen();
+      // Again if somebody else has just changed it: the last one counts.
+      for (;;) {
+        const shown = await findSemaphore(workshop, original, permits);
+        if (!shown || (await resize(workshop, shown, limit)).kind !== 'changed') return;
+      }
+    };
+    return new Semaphore(name.original, backend, permits, toSize);
+  }
+
+  removeDead(name: string, signal: AbortSignal): Promise<void> {
+    return removeDead(this.#context, leaseName(name), signal);
+  }
+
+  async close(): Promise<void> {
+    this.#closed = true;
+    await Promise.all([...this.#cohorts.values()].map((cohort) => cohort.close()));
+  }
+
+  #checkOpen(): void {
+    if (this.#closed) throw closed();
+  }
+
+  #backend(name: LeaseName, spec: HoldSpec): LockBackend {
+    const context = this.#context;
+    const { api, parts, works, status } = context;
+    return {
+      parts,
+      works,
+      granter: this.#cohortOf(name, spec),
+      requestRelease: async (reason = '') => {
+        this.#checkOpen();
+        checkReason(reason);
+        return (await askToRelease({ api, clock: parts.clock }, name.lease, reason)).length;
+      },
+      status: (options) =>
+        status.ofLease({ metadata: newMetadata('lock', name, api.namespace) }, options),
+    };
+  }
+
+  /** Finds or makes the cohort of a lock when it is used: one that is idle is dropped. */
+  #cohortOf(name: LeaseName, spec: HoldSpec): () => Cohort {
+    const { mode, of = 1, lockDelay = 0 } = spec;
+    // An entry has one lock-delay.
+    const key = `${mode} ${String(of)} ${String(lockDelay)} ${name.lease}`;
+    return () => {
+      const known = this.#cohorts.get(key);
+      if (known) return known;
+      const context = this.#context;
+      const view = new LeaseView(context.api, name.lease, context.parts);
+      const cohort = new Cohort(
+        { context, name, spec, view },
+        () => void this.#cohorts.delete(key),
+      );
+      this.#cohorts.set(key, cohort);
+      if (this.#closed) void cohort.close();
+      return cohort;
+    };
+  }
+}

@@ -1,0 +1,97 @@
+import { isAborted } from '../../util/abort.ts';
+import { pause } from '../../util/clock.ts';
+import { withField, type Entry } from '../../protocol/entry.ts';
+import { HOLDER_PREFIX, parseRecord, type LockRecord } from '../../protocol/record.ts';
+import { holderIdentityOf, settle, type Settlement } from '../../protocol/settle.ts';
+import { compareAndSwap, type Workshop } from '../../kube/lease/compare-and-swap.ts';
+import { Trouble } from '../../kube/lease/trouble.ts';
+import type { Attempt, LockTarget } from './context.ts';
+import { writeSettlement } from './writes.ts';
+
+/** If callers take turns on one entry, it shows the metadata of those that hold for longer than this. */
+const TELL_AFTER_MS = 1_000;
+/** The metadata is only for people, so this gives up soon. */
+const TELL_PATIENCE_MS = 5_000;
+
+type Write = Extract<Settlement, { action: 'write' }>;
+
+/**
+ * Turns an exclusive hold into a shared one. Resolves with true when the record says so, and with false when the session
+ * has ended or the record does not name the attempt any more.
+ *
+ * @throws LeaseholdError of a refusal that will not pass: then the hold is still exclusive
+ */
+export function downgrade(target: LockTarget, { id, session }: Attempt): Promise<boolean> {
+  const { view, context, name } = target;
+  const trouble = new Trouble(context, name.lease, { what: `lock ${name.lease}` });
+  const how = { trouble, signal: session.signal };
+  return rewrite(target, id, view.state(), how, (record, holder) => {
+    if (!session.valid) return false;
+    return holder.mode === 'shared' || downgraded(record, holder, context.deaths.isDead);
+  });
+}
+
+/** Changes the metadata of a holder's entry after a second, unless `signal` aborts. Best effort. */
+export async function retell(
+  target: LockTarget,
+  id: string,
+  data: string | undefined,
+  signal: AbortSignal,
+): Promise<void> {
+  const { view, context } = target;
+  await pause(context.parts.clock, TELL_AFTER_MS, signal);
+  if (isAborted(signal)) return;
+  const pair = data === undefined ? undefined : `data=${data}`;
+  const known = view.synced ? view.state() : undefined;
+  const how = { patience: TELL_PATIENCE_MS, signal };
+  const telling = rewrite(target, id, known, how, ({ holders }, { text }) => {
+    const isTold = text.split(' ').find((one) => one.startsWith('data=')) === pair;
+    return isTold || withText(holders, id, withField(text, 'data', data));
+  });
+  await telling.catch(() => undefined);
+}
+
+/**
+ * Writes the entry of a holder by compare-and-swap.
+ *
+ * @param change - what to write; true if the entry is right already, false to give up
+ * @returns whether the record says it; false also if it does not name the holder any more
+ */
+async function rewrite(
+  target: LockTarget,
+  id: string,
+  known: ReturnType<LockTarget['view']['state']>,
+  how: Omit<Workshop, 'api' | 'clock'> & { readonly signal: AbortSignal },
+  change: (record: LockRecord, holder: Entry) => Write | boolean,
+): Promise<boolean> {
+  const { view, context, name } = target;
+  const api = { ...context.api, get: () => view.read() };
+  const workshop = { ...how, api, clock: context.parts.clock };
+  const isWritten = await compareAndSwap(workshop, name.lease, known, (lease) => {
+    const record = lease && parseRecord(lease);
+    const holder = record?.holders.find((entry) => entry.id === id);
+    const write = record && holder ? change(record, holder) : false;
+    if (!record || typeof write === 'boolean') return { result: write === true };
+    return { write: () => writeSettlement(target, record, write), done: () => true };
+  });
+  return isWritten ?? false;
+}
+
+/**
+ * The record after a sole exclusive holder has changed to shared mode, with the waiting readers
+ * that may join it. The holder's entry stays in the record, so nobody can take the lock in between.
+ */
+function downgraded(record: LockRecord, holder: Entry, isDead: (entry: Entry) => boolean): Write {
+  const sharing = { ...holder, mode: 'shared', text: withField(holder.text, 'mode', 'shared') };
+  const holders = record.holders.map((entry) => (entry === holder ? sharing : entry));
+  const write = withText(holders, holder.id, sharing.text);
+  const settlement = settle({ ...record, holders }, (entry) => entry !== sharing && isDead(entry));
+  if (settlement.action !== 'write') return write;
+  return { ...settlement, annotations: { ...write.annotations, ...settlement.annotations } };
+}
+
+function withText(holders: readonly Entry[], id: string, text: string): Write {
+  const annotations = { [HOLDER_PREFIX + id]: text };
+  const holderIdentity = holderIdentityOf(holders);
+  return { action: 'write', annotations, holderIdentity, granted: [], dropped: [] };
+}

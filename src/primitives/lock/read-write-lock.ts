@@ -1,0 +1,61 @@
+import { invalid } from '../../util/errors.ts';
+import type { Status, StatusOptions } from '../../protocol/status.ts';
+import { Hold, type Held } from './held.ts';
+import type { Lock } from './lock.ts';
+
+/**
+ * A lock that one process can hold for writing, or many at the same time for reading. Create it with
+ * {@link Leasehold.readWriteLock}.
+ *
+ * Processes get it in the order of arrival, so writers do not starve. A reader cannot become a writer: inside `run` of
+ * `read`, a call of `write` fails with `DEADLOCK`, and the other way round.
+ */
+export class ReadWriteLock {
+  readonly name: string;
+  /** For readers: up to about 1,000 processes at a time, with any number of readers each. */
+  readonly read: Lock;
+  /** For one writer at a time. It is the same lock as `lock(name)`. */
+  readonly write: Lock;
+  readonly #server: string | undefined;
+
+  /**
+   * @internal
+   * @param server - that has the lock; undefined if it is a Lease
+   */
+  constructor(name: string, read: Lock, write: Lock, server?: string) {
+    this.name = name;
+    this.read = read;
+    this.write = write;
+    this.#server = server;
+  }
+
+  /** Who reads, writes and waits, by `mode`: see {@link Lock.status}. */
+  async status(options: StatusOptions = {}): Promise<Status> {
+    return this.read.status(options);
+  }
+
+  /**
+   * Turns a held `write` into a held `read`, without a gap in which others can write. Stop writing before the call, as
+   * `held` ends at once. Release the hold that is returned. Sends one PUT.
+   *
+   * @example
+   * ```ts
+   * const catalogue = leasehold.readWriteLock('catalogue');
+   * const writing = await catalogue.write.acquire();
+   * await writeReport(writing);
+   * await using reading = await catalogue.downgrade(writing);
+   * await readReport(reading);
+   * ```
+   * @param held - of `write` of this lock
+   * @throws LeaseholdError `INVALID_ARGUMENT`; `LOST` if the lock is not held; `FORBIDDEN`, `FOREIGN_LEASE` or
+   * `API_ERROR`, which also release the lock
+   */
+  async downgrade(held: Held): Promise<Held> {
+    if (held instanceof Hold && held.name === this.name && held.server === this.#server) {
+      return held.downgrade();
+    }
+    throw invalid(
+      `what is to be downgraded is no hold of ${this.name}: pass what its write.acquire() resolved with`,
+    );
+  }
+}

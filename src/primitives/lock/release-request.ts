@@ -1,0 +1,34 @@
+import { annotated } from '../../protocol/lease.ts';
+import { RELEASE_PREFIX, parseRecord } from '../../protocol/record.ts';
+import { ASKER } from '../../kube/lease/lease-api.ts';
+import { compareAndSwap, type Workshop } from '../../kube/lease/compare-and-swap.ts';
+import { foundBy } from '../../kube/status-error.ts';
+
+/**
+ * Asks holders of a lock to release it. They decide themselves. Sends one GET, and one PUT unless
+ * all of them have been asked already.
+ *
+ * @param attempts - the holders to ask; all if undefined
+ * @returns the attempt ids of the holders that have been asked, by this call or before
+ */
+export async function askToRelease(
+  workshop: Workshop,
+  lock: string,
+  reason: string,
+  attempts?: readonly string[],
+): Promise<readonly string[]> {
+  const read = foundBy(await workshop.api.get(lock), `lock ${lock}`);
+  if (!read) return [];
+  return compareAndSwap<readonly string[]>(workshop, lock, { lease: read.body }, (lease) => {
+    if (!lease) return { result: [] };
+    const { holders, releaseRequests } = parseRecord(lease);
+    const ids = holders.map(({ id }) => id).filter((id) => attempts?.includes(id) ?? true);
+    const missing = ids.filter((id) => !releaseRequests.has(id));
+    if (missing.length === 0) return { result: ids };
+    const requests = Object.fromEntries(missing.map((id) => [RELEASE_PREFIX + id, reason]));
+    return {
+      write: () => workshop.api.replace(annotated(lease, requests), { fieldManager: ASKER }),
+      done: () => ids,
+    };
+  });
+}

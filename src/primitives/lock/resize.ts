@@ -1,0 +1,222 @@
+import { FORMAT_VERSION, type Entry } from '../../protocol/entry.ts';
+import { invalid, LeaseholdError } from '../../util/errors.ts';
+import { annotated, microTime, PERMITS_ANNOTATION, type Lease } from '../../protocol/lease.ts';
+import { limitOf } from '../../protocol/mode.ts';
+import { leaseName, newMetadata, type LeaseName } from '../../protocol/lease-name.ts';
+import {
+  formatResizing,
+  isLimit,
+  isPermits,
+  isSameResizing,
+  type Resizing,
+} from '../../protocol/permits.ts';
+import { parseRecord, type LockRecord } from '../../protocol/record.ts';
+import { lockSpec } from '../../protocol/settle.ts';
+import { writeRecord } from '../../kube/lease/write-record.ts';
+import { compareAndSwap, type Workshop } from '../../kube/lease/compare-and-swap.ts';
+import { foundBy } from '../../kube/status-error.ts';
+import { isKnownDead, readSession } from '../../session/session-state.ts';
+
+/** A semaphore, as the user saw it. */
+export interface ShownSemaphore {
+  readonly name: LeaseName;
+  /** Undefined if there is no Lease, as nobody holds or waits. */
+  readonly record: LockRecord | undefined;
+  /** The number of permits that its programs state. */
+  readonly stated: number;
+  /** The number that counts for these programs. */
+  readonly limit: number;
+}
+
+export type Resized =
+  | {
+      readonly kind: 'resized';
+      /** The Lease after the change. If it was deleted, the last state. */
+      readonly lease: Lease;
+      readonly created: boolean;
+      /** Its programs' own number counts again and nobody uses it, so the Lease was deleted. */
+      readonly deleted: boolean;
+      /** False if the answer was lost. The number is right, for whatever reason. */
+      readonly confirmed: boolean;
+    }
+  | { readonly kind: 'already' }
+  /** Somebody else has changed the number since the user saw it, so nothing was changed. */
+  | { readonly kind: 'changed'; readonly resized: Resizing | undefined };
+
+/** A field manager that the operator does not mistake for the end of a hold. */
+const RESIZER = 'leasehold-resize';
+
+/**
+ * Finds a semaphore and the number that its programs state. Sends one GET. If entries state different numbers, it
+ * also reads their sessions, until it knows which numbers belong to living processes.
+ *
+ * @param stated - the number, if the record does not show it or entries disagree
+ */
+export async function findSemaphore(
+  workshop: Pick<Workshop, 'api'>,
+  name: string,
+  stated?: number,
+): Promise<ShownSemaphore | undefined> {
+  if (stated !== undefined && !isPermits(stated)) {
+    throw outOfRange('what its programs state', 1, stated);
+  }
+  const named = leaseName(name);
+  const read = foundBy(await workshop.api.get(named.lease), `semaphore ${name}`);
+  if (!read) {
+    return stated === undefined
+      ? undefined
+      : { name: named, record: undefined, stated, limit: stated };
+  }
+  const record = semaphoreOf(read.body, name);
+  const of = stated ?? (await statedIn(workshop, record, name));
+  return { name: named, record, stated: of, limit: limitOf({ of }, record.resized) };
+}
+
+/**
+ * Changes how many permits of a semaphore may be in use. Holders keep their permits, and nothing is granted: waiters
+ * watch the record and enter when there is room.
+ *
+ * Sends one PUT, CREATE or DELETE, or nothing if the number is right already.
+ *
+ * @param permits - from 0, which admits nobody, to 1,000,000; the number that the programs state cancels the change
+ */
+export async function resize(
+  workshop: Workshop,
+  shown: ShownSemaphore,
+  permits: number,
+): Promise<Resized> {
+  if (!isLimit(permits)) throw outOfRange('the number of permits', 0, permits);
+  const { name, stated } = shown;
+  const wanted = permits === stated ? undefined : { limit: permits, stated };
+  const known = { lease: shown.record?.lease };
+  return compareAndSwap<Resized>(workshop, name.lease, known, (lease, inDoubt) => {
+    const record = lease && semaphoreOf(lease, name.original);
+    if (hasPermits(record, stated, permits)) {
+      if (!inDoubt) return { result: { kind: 'already' } };
+      return { result: outcomeOf(shown.record, lease, false) };
+    }
+    if (!isSameResizing(record?.resized, shown.record?.resized)) {
+      return { result: { kind: 'changed', resized: record?.resized } };
+    }
+    return {
+      write: () => write(workshop, name, record, wanted),
+      done: (answer) => outcomeOf(record, isVanishing(record, wanted) ? undefined : answer, true),
+    };
+  });
+}
+
+/** Whether this number already counts for programs that state `stated`. */
+export function hasPermits(
+  record: LockRecord | undefined,
+  stated: number,
+  permits: number,
+): boolean {
+  const text = record?.lease.metadata.annotations?.[PERMITS_ANNOTATION];
+  if (text === undefined || !record) return permits === stated;
+  if (permits !== stated) return isSameResizing(record.resized, { limit: permits, stated });
+  // A change that cannot be read has no effect and is removed. One for other programs is kept.
+  return record.resized !== undefined && record.resized.stated !== stated;
+}
+
+function write(
+  workshop: Workshop,
+  name: LeaseName,
+  record: LockRecord | undefined,
+  wanted: Resizing | undefined,
+) {
+  const { api, clock } = workshop;
+  const limits = { fieldManager: RESIZER };
+  const permits = { [PERMITS_ANNOTATION]: wanted && formatResizing(wanted) };
+  if (!record) {
+    const metadata = newMetadata('lock', name, api.namespace);
+    const lease = { metadata, spec: lockSpec('', microTime(clock.wall())) };
+    return api.create(annotated(lease, permits), limits);
+  }
+  if (isVanishing(record, wanted)) {
+    return writeRecord(workshop, record, { action: 'delete' }, RESIZER).then(
+      ({ outcome }) => outcome,
+    );
+  }
+  return api.replace(annotated(record.lease, permits), limits);
+}
+
+/** Whether the record is not needed any more. */
+function isVanishing(record: LockRecord | undefined, wanted: Resizing | undefined): boolean {
+  if (!record || wanted) return false;
+  return record.holders.length + record.queue.length + record.unreadableHolders.length === 0;
+}
+
+/** @param answer - the Lease after the write; undefined if it was deleted */
+function outcomeOf(before: LockRecord | undefined, answer: unknown, confirmed: boolean): Resized {
+  const now = answer as Lease | undefined;
+  const lease = now ?? before?.lease;
+  // There was no Lease before, and there is none after, so nothing has changed.
+  if (!lease) return { kind: 'already' };
+  return { kind: 'resized', lease, created: !before, deleted: !now, confirmed };
+}
+
+function semaphoreOf(lease: Lease, name: string): LockRecord {
+  const record = parseRecord(lease);
+  const entries = entriesOf(record).filter(({ version }) => version <= FORMAT_VERSION);
+  const [other] = entries;
+  if (other && !entries.some(({ mode }) => mode === 'permit')) {
+    throw new LeaseholdError(
+      'FOREIGN_LEASE',
+      `${name} is no semaphore: a process uses it as a lock, in mode ${other.mode}`,
+    );
+  }
+  return record;
+}
+
+/** The number that the programs state, as far as the record shows it. */
+async function statedIn(
+  workshop: Pick<Workshop, 'api'>,
+  record: LockRecord,
+  name: string,
+): Promise<number> {
+  const numbers = new Map<number, Entry[]>();
+  for (const entry of entriesOf(record)) {
+    if (entry.of !== undefined) numbers.set(entry.of, [...(numbers.get(entry.of) ?? []), entry]);
+  }
+  const [first, ...others] = numbers.keys();
+  if (first !== undefined && others.length === 0) return first;
+  if (first === undefined) {
+    if (record.resized) return record.resized.stated;
+    throw invalid(
+      `the Lease of semaphore ${name} does not show how many permits its programs state: name that number (--stated)`,
+    );
+  }
+  const living: { readonly of: number; readonly entry: Entry }[] = [];
+  for (const [of, entries] of numbers) {
+    const entry = await firstLiving(workshop, entries);
+    if (entry) living.push({ of, entry });
+  }
+  const [only, another] = living;
+  if (only && !another) return only.of;
+  const told = living.map(({ of, entry }) => `${String(of)} (${entry.session})`);
+  const known = told.length > 0 ? told : [...numbers.keys()].map(String);
+  throw invalid(
+    `the programs of semaphore ${name} state different numbers of permits, ${known.join(' and ')}: choose one of them (--stated)`,
+  );
+}
+
+async function firstLiving(
+  workshop: Pick<Workshop, 'api'>,
+  entries: readonly Entry[],
+): Promise<Entry | undefined> {
+  for (const entry of entries) {
+    const session = await readSession(workshop, entry.session, entry.sessionUid);
+    if (session.state === 'present' && !isKnownDead(session, entry.id)) return entry;
+  }
+  return undefined;
+}
+
+function entriesOf({ holders, queue }: LockRecord): Entry[] {
+  return [...holders, ...queue];
+}
+
+function outOfRange(what: string, least: number, value: number): LeaseholdError {
+  return invalid(
+    `${what} has to be a whole number from ${String(least)} to 1,000,000: it is ${String(value)}`,
+  );
+}

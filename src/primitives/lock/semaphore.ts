@@ -1,0 +1,136 @@
+import type { Duration } from '../../util/duration.ts';
+import { invalid } from '../../util/errors.ts';
+import type { Metadata } from '../../protocol/metadata.ts';
+import type { Status, StatusOptions } from '../../protocol/status.ts';
+import type { Ended } from '../../util/work-result.ts';
+import type { Held } from './held.ts';
+import type { ReleaseRequest } from './lock.ts';
+import { runInside } from './run-inside.ts';
+import { heldNow, untilHeld, type DetectDeadlock, type LockBackend } from './until-held.ts';
+
+export interface SemaphoreOptions {
+  /**
+   * The number of permits in the whole cluster, from 1 to 1,000,000. Up to about 1,000 calls can hold permits at the same
+   * time; see `docs/semaphore.md`.
+   */
+  readonly permits: number;
+  /** See `LockOptions.lockDelay`. */
+  readonly lockDelay?: Duration;
+}
+
+export interface PermitOptions {
+  /** How many permits to take; 1 by default. */
+  readonly permits?: number;
+  /** How long to wait at most, such as `'30s'`. By default, and with `Infinity`, there is no limit. */
+  readonly timeout?: Duration;
+  /** Stops the wait. */
+  readonly signal?: AbortSignal;
+  /** See `AcquireOptions.detectDeadlock`. */
+  readonly detectDeadlock?: DetectDeadlock;
+  /** How long the permits may be held; see `AcquireOptions.atMost`. */
+  readonly atMost?: Duration;
+  /** See `AcquireOptions.metadata`. */
+  readonly metadata?: Metadata;
+}
+
+export type TryPermitOptions = Pick<PermitOptions, 'permits' | 'signal' | 'atMost' | 'metadata'>;
+
+/**
+ * A number of permits that all processes share. They are granted in the order of arrival: small requests do not
+ * overtake a large one. Create it with {@link Leasehold.semaphore}.
+ */
+export class Semaphore {
+  readonly name: string;
+  /** The number of permits that this program states. All programs have to state the same number. */
+  readonly permits: number;
+  readonly #resize: (permits: number) => Promise<void>;
+  readonly #backend: LockBackend;
+
+  /** @internal */
+  constructor(
+    name: string,
+    backend: LockBackend,
+    permits: number,
+    resize: (permits: number) => Promise<void>,
+  ) {
+    this.name = name;
+    this.#backend = backend;
+    this.#resize = resize;
+    this.permits = permits;
+  }
+
+  /**
+   * Holds permits while `work` runs, and releases them afterwards.
+   *
+   * @throws as {@link Lock.run}
+   */
+  async run<T>(
+    work: ((held: Held) => T | Promise<T>) & Ended<T>,
+    options: PermitOptions = {},
+  ): Promise<T> {
+    return this.#backend.works.run(`semaphore ${this.name}`, async () => {
+      const held = await this.acquire(options);
+      try {
+        return await runInside(new Map([[held, held]]), () => work(held));
+      } finally {
+        await held.release();
+      }
+    });
+  }
+
+  /**
+   * Waits for permits. Release them with {@link Held.release}, or declare them with `await using`.
+   *
+   * @throws LeaseholdError as {@link Lock.acquire}
+   */
+  async acquire(options: PermitOptions = {}): Promise<Held> {
+    return untilHeld(this.#backend, options, this.#wanted(options));
+  }
+
+  /**
+   * Takes permits if enough are free and nobody waits. Otherwise it resolves with undefined.
+   *
+   * @throws LeaseholdError as {@link Lock.tryAcquire}
+   */
+  async tryAcquire(options: TryPermitOptions = {}): Promise<Held | undefined> {
+    return heldNow(this.#backend, options, this.#wanted(options));
+  }
+
+  /**
+   * Changes how many permits there are, for all programs that state the same number as this one. To change it back,
+   * pass the number that they state. See `docs/semaphore.md`.
+   *
+   * Sends one GET and one PUT, or a CREATE or DELETE if nobody holds a permit.
+   *
+   * @param permits - from 0 to 1,000,000
+   * @throws LeaseholdError as {@link Lock.requestRelease}
+   */
+  async resize(permits: number): Promise<void> {
+    await this.#resize(permits);
+  }
+
+  /**
+   * Asks all holders to release their permits: see {@link Lock.requestRelease}.
+   *
+   * @returns the number of holders
+   * @throws LeaseholdError as {@link Lock.requestRelease}
+   */
+  async requestRelease(request: ReleaseRequest = {}): Promise<number> {
+    return this.#backend.requestRelease(request.reason);
+  }
+
+  /** Who holds permits, and who waits: see {@link Lock.status}. */
+  async status(options: StatusOptions = {}): Promise<Status> {
+    const status = await this.#backend.status(options);
+    return { ...status, permits: status.permits ?? { held: 0, limit: this.permits } };
+  }
+
+  #wanted({ permits = 1 }: TryPermitOptions): { what: string; weight: number } {
+    if (Number.isSafeInteger(permits) && permits >= 1 && permits <= this.permits) {
+      return { what: `a permit of ${this.name}`, weight: permits };
+    }
+    throw invalid(
+      `permits has to be a whole number from 1 to ${String(this.permits)}, which ${this.name} has in all: it is ${String(permits)}`,
+    );
+  }
+}

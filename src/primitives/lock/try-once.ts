@@ -1,0 +1,199 @@
+import { unlessAborted } from '../../util/abort.ts';
+import { FORMAT_VERSION, type Entry } from '../../protocol/entry.ts';
+import { LeaseholdError } from '../../util/errors.ts';
+import type { Lease } from '../../protocol/lease.ts';
+import type { LeaseName } from '../../protocol/lease-name.ts';
+import { parseRecord, type LockRecord } from '../../protocol/record.ts';
+import { settle } from '../../protocol/settle.ts';
+import { change, type Decision } from '../../kube/lease/compare-and-swap.ts';
+import { LeaseView } from '../../kube/lease/lease-view.ts';
+import { Trouble } from '../../kube/lease/trouble.ts';
+import { isConflict, type Outcome } from '../../kube/outcome.ts';
+import { errorOf, foundBy } from '../../kube/status-error.ts';
+import { checkUndisputed, isDisputed } from './disagreement.ts';
+import type { Attempt, Grant, LockContext, LockTarget } from './context.ts';
+import { place } from './place.ts';
+import { release } from './release.ts';
+import { TryPace } from './try-pace.ts';
+import { create, entering, writeSettlement } from './writes.ts';
+
+/** Each round removed what is proven dead; more would mean a race with many others for what one can have. */
+const MOST_ROUNDS = 4;
+
+/**
+ * Takes the lock if it is free, without joining the queue. A lock whose holder is dead counts as
+ * free: a client that only ever tries once recovers it too, see {@link provenDeadNow} for what that
+ * may take.
+ *
+ * @param begins - called with the attempt before its first request
+ */
+export async function tryOnce(
+  target: LockTarget,
+  signal: AbortSignal | undefined,
+  data: string | undefined,
+  begins: (attempt: Attempt) => void,
+): Promise<Grant | undefined> {
+  const session = await unlessAborted(target.context.sessions.currentNow(), signal);
+  if (!session) throw aborted();
+  const attempt = session.newAttempt(target.name.lease, data);
+  begins(attempt);
+  // That others come and go at the same time does not say that there is no room beside them.
+  const most = target.spec.mode === 'exclusive' ? MOST_ROUNDS : Number.POSITIVE_INFINITY;
+  try {
+    for (let round = 0; round < most && !signal?.aborted; round += 1) {
+      const found = (await createOnce(target, attempt)) ?? (await contend(target, attempt, signal));
+      if (found === 'taken') break;
+      if (found === 'again') continue;
+      if (session.valid) return found;
+      // The record names it, so that others have to learn that its session is dead.
+      attempt.leave();
+      if (session.isDeleted) await release(target, attempt);
+      return undefined;
+    }
+  } catch (error) {
+    await giveUp(target, attempt);
+    throw error;
+  }
+  await giveUp(target, attempt);
+  if (signal?.aborted) throw aborted();
+  return undefined;
+}
+
+function aborted(): LeaseholdError {
+  return new LeaseholdError('ABORTED', 'the try was given up');
+}
+
+async function createOnce(target: LockTarget, attempt: Attempt): Promise<Grant | undefined> {
+  const created = await create(target, attempt);
+  if (!('failure' in created)) return created;
+  const { failure } = created;
+  const isDoubtful = failure.kind === 'unknown' && failure.sent;
+  if (isDoubtful) attempt.doubtful = true;
+  if (!isConflict(failure) && !isDoubtful) {
+    throw errorOf(failure, `create lock ${target.name.lease}`);
+  }
+  foundBy(await target.view.read(), `lock ${target.name.lease}`);
+  const found = place(target.view, attempt);
+  if (found.kind === 'holding') return { attempt, version: found.version, how: 'created' };
+  // It is free, and not to be had.
+  if (failure.kind === 'unknown' && found.kind === 'missing') {
+    throw errorOf(failure, `create lock ${target.name.lease}`);
+  }
+  return undefined;
+}
+
+/** `again` if the lock may be free now: it was released meanwhile, or its holders were dead. */
+type Found = Grant | 'again' | 'taken';
+
+/** Enters beside the holders if they let it, or removes the dead. */
+async function contend(
+  target: LockTarget,
+  attempt: Attempt,
+  signal: AbortSignal | undefined,
+): Promise<Found> {
+  const { context, spec, view } = target;
+  const pace = new TryPace(target);
+  let hasSettled = false;
+  const granted = (): Grant | undefined => {
+    const found = place(view, attempt);
+    if (found.kind !== 'holding') return undefined;
+    return { attempt, version: found.version, how: 'granted' };
+  };
+  const decide = async (lease: Lease | undefined): Promise<Decision<Found>> => {
+    pace.looks();
+    const grant = granted();
+    // That others were faster does not say that there is no room.
+    if (grant || !lease || hasSettled || signal?.aborted) return { result: grant ?? 'again' };
+    const record = parseRecord(lease);
+    const beside = entering(target, attempt, record);
+    if (beside) {
+      const write = async (): Promise<Outcome<unknown>> => {
+        const outcome = await writeSettlement(target, record, beside);
+        if (outcome.kind === 'unknown' && outcome.sent) attempt.doubtful = true;
+        return outcome;
+      };
+      // Somebody may have taken it out already.
+      return { write, done: () => granted() ?? 'again' };
+    }
+    if (await isKeptByHolders(target, record, signal)) return { result: 'taken' };
+    const settlement = settle(record, context.deaths.isDead, attempt.id);
+    if (settlement.action === 'none') return { result: 'taken' };
+    hasSettled = true;
+    // A live waiter comes first: it has just been granted what nobody held.
+    const result = settlement.action === 'delete' || spec.mode !== 'exclusive' ? 'again' : 'taken';
+    return { write: () => writeSettlement(target, record, settlement), done: () => result };
+  };
+  const { clock } = context.parts;
+  try {
+    return await change({ view, clock, pace, patience: Infinity, hurry: signal }, decide);
+  } catch (error) {
+    if (pace.isHeldOff) return 'taken';
+    throw error;
+  }
+}
+
+/** Finds out who is dead, until it is clear that the holders live. */
+async function isKeptByHolders(
+  target: LockTarget,
+  record: LockRecord,
+  signal: AbortSignal | undefined,
+): Promise<boolean> {
+  const { deaths, sessions } = target.context;
+  if (isDisputed(target, record)) await checkUndisputed(target, record, signal);
+  // There may be hundreds of readers: one that lives is enough to know that the lock is taken.
+  const reader = record.holders.find((one) => one.mode === 'shared' && !sessions.ownerOf(one));
+  const isRead = reader && record.holders.length > 1 && (await deaths.seemsAlive(reader, signal));
+  if (isRead) return true;
+  const isDead = (entry: Entry): Promise<boolean> => isProvenDead(target, entry, signal);
+  const dead = await Promise.all(record.holders.map(isDead));
+  if (dead.length > 0 && !dead.includes(true)) return true;
+  await Promise.all(record.queue.map(isDead));
+  return false;
+}
+
+/** Whether the entry is proven to stand for nothing: its process is dead, or is this one and has given it up. */
+async function isProvenDead(
+  { context, name }: LockTarget,
+  entry: Entry,
+  signal: AbortSignal | undefined,
+): Promise<boolean> {
+  if (entry.version > FORMAT_VERSION || context.sessions.standsFor(entry)) return false;
+  context.sessions.disownStrays([entry]);
+  return context.deaths.provenDeadNow(entry, name.original, signal);
+}
+
+async function giveUp(target: LockTarget, attempt: Attempt): Promise<void> {
+  if (attempt.doubtful) await release(target, attempt);
+  else attempt.gone();
+}
+
+/** To find out that a process is dead may take a ttl. */
+const REMOVE_PATIENCE_MS = 60_000;
+
+/**
+ * Removes the entries of dead processes from a lock. Waiters do this for locks that they wait for; a lock that everybody
+ * shares has no waiters. Sends one GET, one for the session of each other holder, and one write if one is dead.
+ */
+export async function removeDead(
+  context: LockContext,
+  name: LeaseName,
+  signal: AbortSignal,
+): Promise<void> {
+  const { api, parts } = context;
+  const { clock } = parts;
+  const view = new LeaseView(api, name.lease, parts);
+  const target = { context, name, spec: { mode: 'exclusive' }, view } as const;
+  const pace = Trouble.silent({ api, clock }, name.lease);
+  await change<undefined>(
+    { view, clock, pace, signal, patience: REMOVE_PATIENCE_MS },
+    async (lease) => {
+      const record = lease && parseRecord(lease);
+      const entries = [...(record?.holders ?? []), ...(record?.queue ?? [])];
+      await Promise.all(entries.map((entry) => isProvenDead(target, entry, signal)));
+      const settlement = record && settle(record, context.deaths.isDead);
+      if (!settlement || signal.aborted || settlement.action === 'none')
+        return { result: undefined };
+      return { write: () => writeSettlement(target, record, settlement), done: () => undefined };
+    },
+  );
+}

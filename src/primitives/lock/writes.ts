@@ -1,0 +1,131 @@
+import { formatEntry, parseEntry } from '../../protocol/entry.ts';
+import { microTime, versionOf } from '../../protocol/lease.ts';
+import { newMetadata } from '../../protocol/lease-name.ts';
+import { HOLDER_PREFIX, QUEUE_PREFIX, RELEASE_PREFIX, type LockRecord } from '../../protocol/record.ts';
+import { lockSpec, settle, type RecordChange } from '../../protocol/settle.ts';
+import type { Failure, LeaseOutcome, Outcome } from '../../kube/outcome.ts';
+import { writeRecord } from '../../kube/lease/write-record.ts';
+import type { Attempt, Grant, LockTarget } from './context.ts';
+
+/** A CREATE of the lock that was refused, or whose outcome is unknown. */
+export interface NotCreated {
+  readonly failure: Failure;
+  /** `view.changes` when it was sent. */
+  readonly changes: number;
+}
+
+export async function create(target: LockTarget, attempt: Attempt): Promise<Grant | NotCreated> {
+  const { context, name, view } = target;
+  const { api, parts } = context;
+  const { changes } = view;
+  const now = microTime(parts.clock.wall());
+  const entry = formatEntry({ ...asked(target, attempt), since: now });
+  const outcome = await api.create({
+    metadata: newMetadata('lock', name, api.namespace, { [HOLDER_PREFIX + attempt.id]: entry }),
+    spec: lockSpec(attempt.session.name, now),
+  });
+  if (outcome.kind !== 'done') return { failure: outcome, changes };
+  view.wrote(outcome.body, changes);
+  return { attempt, version: versionOf(outcome.body), how: 'created' };
+}
+
+/** What the entry of an attempt says, both as a holder and in the queue. */
+function asked({ spec }: LockTarget, { session, data }: Attempt) {
+  const { name, uid: sessionUid, ttl, principal } = session;
+  return { session: name, sessionUid, ttl, ...spec, data, principal };
+}
+
+/** The record with this attempt as a holder, if it may hold beside the others and nobody waits before it. */
+export function entering(
+  target: LockTarget,
+  attempt: Attempt,
+  record: LockRecord,
+): RecordChange | undefined {
+  // The guard lets nobody pass an entry in the queue, even if it cannot be read.
+  if (target.spec.mode === 'exclusive' || record.unreadableQueue.length > 0) return undefined;
+  const { deaths, parts } = target.context;
+  const since = microTime(parts.clock.wall());
+  const text = formatEntry({ ...asked(target, attempt), seen: record.version, since });
+  const entry = parseEntry(attempt.id, text);
+  if (!entry) return undefined;
+  const queue = [...record.queue, entry];
+  const settlement = settle({ ...record, queue }, deaths.isDead);
+  const isGranted = settlement.action === 'write' && settlement.granted.includes(entry);
+  return isGranted ? settlement : undefined;
+}
+
+/** Joins the queue. Cannot conflict with others who join: it names the uid and no version. */
+export function join(
+  target: LockTarget,
+  attempt: Attempt,
+  uid: string,
+  seen: bigint,
+): Promise<LeaseOutcome> {
+  const since = microTime(target.context.parts.clock.wall());
+  const entry = formatEntry({ ...asked(target, attempt), seen, since });
+  return target.context.api.patch(target.name.lease, {
+    metadata: { uid, annotations: { [QUEUE_PREFIX + attempt.id]: entry } },
+  });
+}
+
+/** Leaves the queue. Never touches the holders, as the attempt may be granted the lock meanwhile. */
+export async function leaveQueue(
+  { context, name, view }: LockTarget,
+  attempt: Attempt,
+  uid: string,
+): Promise<void> {
+  const outcome = await context.api.patch(name.lease, {
+    metadata: { uid, annotations: { [QUEUE_PREFIX + attempt.id]: null } },
+  });
+  if (outcome.kind === 'done') view.wrote(outcome.body);
+  else await view.read();
+}
+
+/** Removes a spent attempt from the record, whatever its version. */
+export function patchOut(target: LockTarget, attempt: Attempt, uid: string): Promise<LeaseOutcome> {
+  return target.context.api.patch(target.name.lease, {
+    metadata: {
+      uid,
+      annotations: {
+        [QUEUE_PREFIX + attempt.id]: null,
+        [HOLDER_PREFIX + attempt.id]: null,
+        [RELEASE_PREFIX + attempt.id]: null,
+      },
+    },
+  });
+}
+
+/** The same as {@link writeSettlement}, for what has to go from the record, and tells so. */
+export async function settleNow(
+  target: LockTarget,
+  record: LockRecord,
+  settlement: RecordChange,
+): Promise<Outcome<unknown>> {
+  const outcome = await writeSettlement(target, record, settlement);
+  if (outcome.kind === 'done' && settlement.action === 'write') {
+    const [dropped, granted] = [settlement.dropped, settlement.granted];
+    target.context.parts.observe({
+      type: 'settled',
+      lock: target.name.original,
+      dropped: dropped.map(({ id }) => id),
+      granted: granted.map(({ id }) => id),
+    });
+  }
+  return outcome;
+}
+
+/** Writes a settlement by compare-and-swap, and takes the answer into the view. */
+export async function writeSettlement(
+  target: LockTarget,
+  record: LockRecord,
+  settlement: RecordChange,
+): Promise<Outcome<unknown>> {
+  const { view, context } = target;
+  const { api, parts } = context;
+  const { outcome, lease } = await writeRecord({ api, clock: parts.clock }, record, settlement);
+  if (lease) view.wrote(lease);
+  if (outcome.kind === 'done' && settlement.action === 'delete') {
+    view.removed(lease ? versionOf(lease) : record.version);
+  }
+  return outcome;
+}

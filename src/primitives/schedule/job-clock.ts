@@ -1,0 +1,63 @@
+import type { Clock } from '../../util/clock.ts';
+
+/** The server's time is in whole seconds, and the clocks of API servers differ a little. */
+const TOLERANCE_MS = 2_000;
+const WHOLE_SECOND_MS = 1_000;
+
+/**
+ * The clock of schedules. It is the clock of this machine if that agrees with the API server's within two seconds, and
+ * the API server's clock otherwise. So a machine whose clock is wrong or changes runs no job too early, and does not
+ * keep others from running it.
+ */
+export class JobClock {
+  readonly #clock: Clock;
+  #offset = 0;
+  /** Wall clock minus monotonic clock, at the last answer of the server. */
+  #lead: number | undefined;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Milliseconds since the epoch. */
+  now(): number {
+    const wall = this.#clock.wall();
+    return wall + this.#offset - this.#step(wall);
+  }
+
+  /**
+   * Whether the machine's clock was set since the last answer of the server. The new time does not count yet, but it may
+   * be right: a virtual machine that was paused learns only by it how much time has passed.
+   */
+  get wasSet(): boolean {
+    return this.#step(this.#clock.wall()) !== 0;
+  }
+
+  /**
+   * Takes the server's time from an answer.
+   *
+   * @param sentAt - when the request was sent, on the monotonic clock
+   */
+  learn(serverTime: number | undefined, sentAt: number): void {
+    if (serverTime === undefined) return;
+    const before = this.#clock.now();
+    const wall = this.#clock.wall();
+    const now = this.#clock.now();
+    // The process was paused between these lines, so they cannot be compared.
+    if (now - before > TOLERANCE_MS) return;
+    const ahead = serverTime - wall;
+    const behind = serverTime + WHOLE_SECOND_MS - (wall - (now - sentAt));
+    // The answer may have taken long, so it limits the offset to a range. The previous offset stays if it is in there.
+    // Otherwise each answer would set the clock back to the beginning of the server's second.
+    const isWrong = ahead > TOLERANCE_MS || behind < -TOLERANCE_MS;
+    this.#offset = isWrong ? Math.min(behind, Math.max(ahead, this.now() - wall)) : 0;
+    this.#lead = wall - now;
+  }
+
+  /** By how much the machine's clock was set since then. */
+  #step(wall: number): number {
+    const lead = wall - this.#clock.now();
+    const step = lead - (this.#lead ?? lead);
+    return Math.abs(step) > TOLERANCE_MS ? step : 0;
+  }
+}

@@ -1,0 +1,215 @@
+import { linked } from '../../util/abort.ts';
+import { pause } from '../../util/clock.ts';
+import { firstTry, LATE_MS, nextTry, requestedRun, type Occasion } from '../../protocol/occasion.ts';
+import {
+  lastTick,
+  parseSchedule,
+  type RunEntry,
+  type ScheduleRecord,
+} from '../../protocol/schedule.ts';
+import { begin, type Begun } from './begin.ts';
+import { readSchedule, type ScheduleTarget } from './target.ts';
+import type { ScheduledRun } from './live-run.ts';
+import { perform } from './perform.ts';
+
+/** Processes wait for a random part of this time after a tick, so that most find it taken. */
+const SPREAD_MS = 100;
+/** The shortest pause after the server's clock has shown that it is too early. */
+const CLOCK_PAUSE_MS = 500;
+/** Look again after this time, as the wall clock may be set. */
+const LONGEST_SLEEP_MS = 60_000;
+
+/**
+ * Runs a job at each tick, unless another process does. Between the ticks it runs what the record asks for: a further try
+ * of a run that has failed, or a run that somebody has triggered.
+ */
+export class JobLoop {
+  readonly #target: ScheduleTarget;
+  readonly #work: (run: ScheduledRun) => unknown;
+  readonly #stop: AbortSignal;
+
+  constructor(target: ScheduleTarget, work: (run: ScheduledRun) => unknown, stop: AbortSignal) {
+    this.#target = target;
+    this.#work = work;
+    this.#stop = stop;
+  }
+
+  /** Resolves when `stop` has aborted and the work has ended. */
+  async run(): Promise<void> {
+    const { ticks, clock, context, view } = this.#target;
+    try {
+      let handled = await this.#before();
+      if (!this.#stop.aborted) view.startWatch();
+      while (!this.#stop.aborted) {
+        const now = clock.now();
+        const due = ticks.latest(now);
+        if (due !== undefined && due > handled) {
+          handled = Math.max(handled, (await this.#handle(due)) ?? handled);
+        } else if ((this.#extra()?.notBefore ?? Infinity) <= now) {
+          handled = Math.max(handled, (await this.#runExtra()) ?? handled);
+        } else {
+          await this.#sleepUntil(ticks.next(Math.max(handled, now)));
+          await pause(context.parts.clock, context.parts.random() * SPREAD_MS, this.#stop);
+        }
+      }
+    } finally {
+      view.stopWatch();
+    }
+  }
+
+  /** The last tick before this process started, which it leaves to others. */
+  async #before(): Promise<number> {
+    const record = await readSchedule(this.#target, this.#stop);
+    const now = this.#target.clock.now();
+    if (!record) return now;
+    // Nothing was missed before the schedule was created.
+    const made = Date.parse(record.lease.metadata.creationTimestamp ?? '');
+    const handled = lastTick(record) ?? (Number.isNaN(made) ? now : made);
+    // Ticks during which no process ran are too late. They are not reported by every process that starts.
+    return this.#target.plan.catchUp === 'skip' ? Math.max(handled, now - LATE_MS) : handled;
+  }
+
+  /** @returns the last tick that is done; undefined to look again */
+  async #handle(due: number): Promise<number | undefined> {
+    const { plan } = this.#target;
+    if (this.#isLate(due)) {
+      // Another process may have run it in time, or our clock was wrong.
+      const record = await readSchedule(this.#target, this.#stop);
+      if (!this.#isLate(due)) return undefined;
+      if (record && due > (lastTick(record) ?? -Infinity)) this.#missed(due, 'late');
+      return due;
+    }
+    const choose = (record: ScheduleRecord, now: number) => firstTry(record, plan, due, now);
+    const beginning = await begin(this.#target, choose, this.#stop);
+    switch (beginning.kind) {
+      case 'begun':
+        return this.#perform(beginning.begun);
+      case 'taken':
+        return due;
+      case 'paused':
+        this.#missed(due);
+        return due;
+      case 'running':
+        if (plan.catchUp === 'last') {
+          await this.#whileRunning(beginning.run);
+          return undefined;
+        }
+        this.#missed(due, 'running');
+        return due;
+      case 'too-soon':
+        await this.#pauseAtLeast(Math.min(beginning.delay, plan.atLeast));
+        return undefined;
+      case 'again':
+        return undefined;
+    }
+  }
+
+  /** As {@link #handle}, for a run besides those of the ticks. */
+  async #runExtra(): Promise<number | undefined> {
+    const choose = (record: ScheduleRecord, now: number) => this.#extraIn(record, now);
+    const beginning = await begin(this.#target, choose, this.#stop);
+    if (beginning.kind === 'begun') return this.#perform(beginning.begun);
+    if (beginning.kind === 'running') await this.#whileRunning(beginning.run);
+    // The loop sleeps until then, so that it can still answer a request.
+    if (beginning.kind === 'too-soon') await this.#pauseAtLeast(0);
+    return undefined;
+  }
+
+  /** What the record asks for besides the ticks, as far as this process knows. */
+  #extra(): Occasion | undefined {
+    const { view, ticks, clock } = this.#target;
+    const lease = view.state()?.lease;
+    if (!lease) return undefined;
+    try {
+      const now = clock.now();
+      const extra = this.#extraIn(parseSchedule(lease), now);
+      const isOver = extra && (now > extra.until || (ticks.latest(now) ?? -Infinity) > extra.tick);
+      return isOver ? undefined : extra;
+    } catch {
+      // The next read reports the error.
+      return undefined;
+    }
+  }
+
+  #extraIn(record: ScheduleRecord, now: number): Occasion | undefined {
+    const { plan } = this.#target;
+    if (record.isNewer) return undefined;
+    return requestedRun(record, plan, now) ?? nextTry(record, plan);
+  }
+
+  /** Runs the work. A tick that was due meanwhile is missed, as in processes that have looked at it. */
+  async #perform(begun: Begun): Promise<number> {
+    const { ticks, clock, plan } = this.#target;
+    const { tick } = begun.run;
+    await perform(this.#target, begun, this.#work, this.#stop);
+    const latest = ticks.latest(clock.now()) ?? tick;
+    if (plan.catchUp === 'last' || latest <= tick) return tick;
+    this.#missed(latest, 'running');
+    return latest;
+  }
+
+  #isLate(due: number): boolean {
+    const { plan, clock } = this.#target;
+    return plan.catchUp === 'skip' && clock.now() - due > LATE_MS;
+  }
+
+  /**
+   * Sleeps until the tick, or until the machine's clock was set, after which another tick may be next. Ends sooner if the
+   * record asks for a run.
+   */
+  async #sleepUntil(tick: number | undefined): Promise<void> {
+    const { clock } = this.#target;
+    for (;;) {
+      const at = this.#extra()?.notBefore ?? Infinity;
+      const left = Math.min(tick ?? Infinity, at) - clock.now();
+      if (left <= 0 || this.#stop.aborted) return;
+      const isNews = (): boolean => (this.#extra()?.notBefore ?? Infinity) !== at;
+      await this.#pauseUntil(isNews, Math.min(left, LONGEST_SLEEP_MS));
+      if (!clock.wasSet) continue;
+      // Only the server can tell what time it is.
+      await readSchedule(this.#target, this.#stop);
+      return;
+    }
+  }
+
+  /**
+   * Waits until the run is over, but no longer than one TTL, after which its process may be known to be dead, nor than
+   * until the next tick.
+   */
+  async #whileRunning({ id, ttl }: RunEntry): Promise<void> {
+    const { view, ticks, clock } = this.#target;
+    const now = clock.now();
+    const left = (ticks.next(now) ?? Infinity) - now;
+    const isOver = (): boolean => view.known && !view.mentions(id);
+    await this.#pauseUntil(isOver, Math.min(ttl * 1_000, left));
+  }
+
+  /** Pauses until a change of the record makes this true, but no longer than `delay` milliseconds. */
+  async #pauseUntil(isOver: () => boolean, delay: number): Promise<void> {
+    const { view, context } = this.#target;
+    const over = new AbortController();
+    const { signal, unlink } = linked([this.#stop, over.signal]);
+    const look = (): void => {
+      if (isOver()) over.abort();
+    };
+    const unsubscribe = view.subscribe(look);
+    look();
+    await pause(context.parts.clock, delay, signal);
+    unsubscribe();
+    unlink();
+  }
+
+  /** Each answer of the server may set a clock back by up to a second that is ahead, so a short pause would repeat. */
+  #pauseAtLeast(delay: number): Promise<void> {
+    const { clock } = this.#target.context.parts;
+    return pause(clock, Math.max(CLOCK_PAUSE_MS, delay), this.#stop);
+  }
+
+  /** Reports a tick that is not run; without a reason, as the job is paused. */
+  #missed(due: number, reason?: 'late' | 'running'): void {
+    const { name, context } = this.#target;
+    const tick = { schedule: name.original, tick: new Date(due).toISOString() };
+    if (reason) context.parts.observe({ type: 'tick-missed', reason, ...tick });
+    else context.parts.observe({ type: 'tick-paused', ...tick });
+  }
+}

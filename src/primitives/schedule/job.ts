@@ -1,0 +1,253 @@
+import { linked } from '../../util/abort.ts';
+import { closed, isLeaseholdError, LeaseholdError } from '../../util/errors.ts';
+import { checkReason } from '../../protocol/metadata.ts';
+import { firstTry, nextTry, type Occasion } from '../../protocol/occasion.ts';
+import type { ScheduleRecord } from '../../protocol/schedule.ts';
+import { newSchedule } from '../../protocol/schedule-writes.ts';
+import type { Status, StatusOptions } from '../../protocol/status.ts';
+import type { Ended } from '../../util/work-result.ts';
+import type { Workshop } from '../../kube/lease/compare-and-swap.ts';
+import { LeaseView } from '../../kube/lease/lease-view.ts';
+import { requestRun, setPaused } from './pause-and-trigger.ts';
+import { begin, type Begun } from './begin.ts';
+import { Sighting } from '../../util/sighting.ts';
+import { readSchedule, type ScheduleContext, type ScheduleTarget } from './target.ts';
+import { JobLoop } from './job-loop.ts';
+import type { ScheduledRun } from './live-run.ts';
+import { perform } from './perform.ts';
+import { leaseName } from '../../protocol/lease-name.ts';
+import { Trouble } from '../../kube/lease/trouble.ts';
+import { JobClock } from './job-clock.ts';
+import { planOf, type OnceOptions } from './options.ts';
+
+/** How long a change of the schedule is tried after it was read. `close()` waits for it. */
+const PATIENCE_MS = 10_000;
+
+export interface RunOptions {
+  /** Stops the job. The call then waits until the running work has ended. */
+  readonly signal?: AbortSignal;
+}
+
+export interface PauseOptions extends RunOptions {
+  /** For people: `leasehold describe` shows it. At most 256 characters. */
+  readonly reason?: string;
+}
+
+/** The result of a run in this process. */
+export interface RunResult<T> {
+  /** When the run was due. */
+  readonly tick: Date;
+  /** What the work returned. */
+  readonly value: T;
+}
+
+interface JobClient {
+  readonly closing: AbortSignal;
+  /** Calls that `close()` waits for. */
+  readonly alive: Set<Promise<unknown>>;
+}
+
+/**
+ * A job with a schedule. At each tick one of all processes runs it. Create it with `Leasehold.job`.
+ */
+export class ScheduledJob {
+  readonly name: string;
+  readonly #target: Omit<ScheduleTarget, 'view'>;
+  readonly #client: JobClient;
+
+  /** @internal */
+  constructor(target: Omit<ScheduleTarget, 'view'>, client: JobClient) {
+    this.name = target.name.original;
+    this.#target = target;
+    this.#client = client;
+  }
+
+  /**
+   * Runs `work` at each tick, unless another process does. Resolves when `signal` has aborted or the client was closed,
+   * and the work has ended. If `work` throws, the error is stored as the outcome and reported as an event, and the job
+   * continues.
+   *
+   * `work` has to stop when its `signal` aborts. If it still runs 5 s after `atMost`, the next run may start beside it.
+   *
+   * @example
+   * ```ts
+   * const job = leasehold.job('nightly-report', { cron: '0 3 * * *', atMost: '10m' });
+   * await job.run(async ({ tick, signal }) => {
+   *   await writeReportOf({ day: tick, signal });
+   * });
+   * ```
+   * @throws LeaseholdError `CLOSED`, `FOREIGN_LEASE`, `UNREADABLE_RECORD`, `FORBIDDEN`, `NAMESPACE_NOT_FOUND`,
+   * `NAMESPACE_TERMINATING` or `API_ERROR`. Retries while the API server cannot be reached.
+   */
+  run<T>(
+    work: ((run: ScheduledRun) => T | Promise<T>) & Ended<T>,
+    options: RunOptions = {},
+  ): Promise<void> {
+    return this.#alive(options, async (stop) => {
+      const letRest = this.#target.context.sessions.keep();
+      await new JobLoop(this.#withView(), work, stop).run().finally(letRest);
+    });
+  }
+
+  /**
+   * Runs `work` once, for the latest tick, unless another process has. Use it in programs that something else starts on
+   * time. With `retries`, a further call tries a failed tick again, in any process and without `backoff`.
+   *
+   * @returns undefined if another process has run this tick, runs it or an earlier one, or has started a run less than
+   * `atLeast` ago, or if the job is paused
+   * @throws the error of `work`; LeaseholdError `TIMEOUT` if it took longer than `atMost`, `LOST`, `ABORTED`, or as
+   * {@link ScheduledJob.run}
+   */
+  tryRun<T>(
+    work: ((run: ScheduledRun) => T | Promise<T>) & Ended<T>,
+    options: RunOptions = {},
+  ): Promise<RunResult<T> | undefined> {
+    return this.#alive(options, async (stop) => {
+      const target = this.#withView();
+      const begun = await this.#beginLatest(target, stop);
+      if (!begun) return undefined;
+      const end = await perform(target, begun, work, stop);
+      if (end.outcome === 'done') return { tick: new Date(begun.run.tick), value: end.value as T };
+      throw end.error;
+    });
+  }
+
+  /**
+   * Lets all processes skip the ticks of this job, until somebody calls {@link ScheduledJob.resume}. A run that has
+   * begun goes on. Processes of version 0.1.0 ignore this. Sends two GETs and one PUT.
+   *
+   * @throws as {@link ScheduledJob.run}; also `ABORTED`, and `API_UNREACHABLE` if it is unknown whether it was done
+   */
+  async pause({ reason = '', ...options }: PauseOptions = {}): Promise<void> {
+    checkReason(reason);
+    const who = { by: this.#target.context.identity, reason: reason || undefined };
+    await this.#setPaused(options, who);
+  }
+
+  /**
+   * Ends a pause. Ticks that were skipped are not caught up. Sends two GETs and one PUT.
+   *
+   * @throws as {@link ScheduledJob.pause}
+   */
+  resume(options: RunOptions = {}): Promise<void> {
+    return this.#setPaused(options, undefined);
+  }
+
+  /**
+   * Asks the processes in {@link ScheduledJob.run} to run the job once, at once. One of them does, also if the job is
+   * paused. If another run goes on, they wait for its end, for up to a minute. Resolves when the request is stored.
+   * Sends two GETs and one PUT.
+   *
+   * @throws as {@link ScheduledJob.pause}
+   */
+  trigger(options: RunOptions = {}): Promise<void> {
+    const { random } = this.#target.context.parts;
+    const id = Math.floor(random() * 2 ** 48).toString(36);
+    return this.#change(options, async (workshop, lease, now) => {
+      return (await requestRun(workshop, lease, { id, at: now })) !== undefined;
+    });
+  }
+
+  /** Which process runs the job: see {@link Lock.status}. */
+  async status(options: StatusOptions = {}): Promise<Status> {
+    const { context, name, plan, clock } = this.#target;
+    const idle = newSchedule(name, context.api.namespace, plan, clock.now());
+    return context.status.ofLease(idle, options);
+  }
+
+  #setPaused(options: RunOptions, wanted: Parameters<typeof setPaused>[3]): Promise<void> {
+    return this.#change(options, async (workshop, lease, now) => {
+      return (await setPaused(workshop, lease, now, wanted)) !== 'missing';
+    });
+  }
+
+  /**
+   * Changes the schedule. Creates it if there is none.
+   *
+   * @param change - resolves with false if the schedule was deleted meanwhile
+   */
+  #change(
+    options: RunOptions,
+    change: (workshop: Workshop, lease: string, now: number) => Promise<boolean>,
+  ): Promise<void> {
+    return this.#alive(options, async (stop) => {
+      const { context, name, clock } = this.#target;
+      const workshop = { api: context.api, clock: context.parts.clock, patience: PATIENCE_MS };
+      do {
+        if (!(await readSchedule(this.#withView(), stop))) throw this.#givenUp(stop);
+      } while (!(await change(workshop, name.lease, clock.now())));
+    });
+  }
+
+  async #alive<T>({ signal }: RunOptions, life: (stop: AbortSignal) => Promise<T>): Promise<T> {
+    const { closing, alive } = this.#client;
+    if (closing.aborted) throw closed();
+    const { signal: stop, unlink } = linked([signal, closing]);
+    const living = this.#target.context.works.run(`job ${this.name}`, () => life(stop));
+    alive.add(living);
+    try {
+      return await living;
+    } finally {
+      alive.delete(living);
+      unlink();
+    }
+  }
+
+  async #beginLatest(target: ScheduleTarget, stop: AbortSignal): Promise<Begun | undefined> {
+    const { ticks, plan } = target;
+    const choose = (record: ScheduleRecord, now: number): Occasion | undefined => {
+      const due = ticks.latest(now);
+      const first = due === undefined ? undefined : firstTry(record, plan, due, now);
+      // The caller decides when to try, so it is never too late, nor too early for the next try.
+      return first ? { ...first, until: Infinity } : nextTry(record, { ...plan, backoff: 0 });
+    };
+    for (;;) {
+      if (stop.aborted) throw this.#givenUp(stop);
+      const beginning = await begin(target, choose, stop);
+      if (beginning.kind === 'begun') return beginning.begun;
+      if (beginning.kind !== 'again') return undefined;
+    }
+  }
+
+  #withView(): ScheduleTarget {
+    const { context, name } = this.#target;
+    return { ...this.#target, view: new LeaseView(context.api, name.lease, context.parts) };
+  }
+
+  #givenUp(stop: AbortSignal): LeaseholdError {
+    const cause: unknown = stop.reason;
+    if (isLeaseholdError(cause, 'CLOSED')) return cause;
+    return new LeaseholdError('ABORTED', `the call for job ${this.name} was given up`, { cause });
+  }
+}
+
+export class Schedules {
+  readonly #context: ScheduleContext;
+  readonly #closing = new AbortController();
+  readonly #alive = new Set<Promise<unknown>>();
+
+  constructor(context: ScheduleContext) {
+    this.#context = context;
+  }
+
+  /** @throws LeaseholdError `INVALID_ARGUMENT` */
+  job(original: string, options: OnceOptions): ScheduledJob {
+    const name = leaseName(original);
+    const { clock } = this.#context.parts;
+    const { plan, ticks } = planOf(original, options, clock.wall());
+    const context = this.#context;
+    const target = {
+      ...{ context, name, plan, ticks },
+      clock: new JobClock(clock),
+      sighting: new Sighting(),
+      trouble: new Trouble(context, name.lease, { what: `schedule ${name.lease}` }),
+    };
+    return new ScheduledJob(target, { closing: this.#closing.signal, alive: this.#alive });
+  }
+
+  /** Stops all work. Resolves when it has ended and its end is stored. */
+  async close(): Promise<void> {
+    this.#closing.abort(closed());
+    await Promise.allSettled(this.#alive);
+  }
+}

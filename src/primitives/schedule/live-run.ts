@@ -1,0 +1,154 @@
+import { AsyncResource } from 'node:async_hooks';
+import { isLeaseholdError, LeaseholdError } from '../../util/errors.ts';
+import type { Clock } from '../../util/clock.ts';
+import type { RunOutcome } from '../../protocol/schedule.ts';
+import { resultOf } from '../../util/work-result.ts';
+import type { Begun } from './begin.ts';
+
+/** How long after `atMost` a run may still end in order. */
+export const GRACE_MS = 5_000;
+
+/** One run of a job, as its work sees it. */
+export interface ScheduledRun {
+  /** The job's name, as given to `job()`. */
+  readonly name: string;
+  /** When the run was due. */
+  readonly tick: Date;
+  /** The fencing token. It grows with every run of this job. Use it like {@link Held.fence}. */
+  readonly fence: bigint;
+  /** 1 for the first try of this tick, 2 for the first of its `retries`. */
+  readonly tryNumber: number;
+  /** Whether no other run can have started, by this process's clock. */
+  readonly valid: boolean;
+  /**
+   * Aborts when the work has to stop, with a {@link LeaseholdError}: `TIMEOUT` after `atMost`, `LOST` if the session was
+   * lost, `ABORTED` by the signal of `run`, `CLOSED` if the client was closed.
+   */
+  readonly signal: AbortSignal;
+}
+
+export interface End<T> {
+  readonly outcome: RunOutcome;
+  /** The error of the work, or why it had to stop. */
+  readonly error: unknown;
+  readonly value: T | undefined;
+}
+
+export class LiveRun implements ScheduledRun {
+  readonly name: string;
+  readonly tick: Date;
+  readonly fence: bigint;
+  readonly tryNumber: number;
+  readonly #begun: Begun;
+  readonly #clock: Clock;
+  readonly #until: number;
+  readonly #controller = new AbortController();
+  #isOver = false;
+
+  constructor(name: string, begun: Begun, clock: Clock) {
+    this.name = name;
+    this.tick = new Date(begun.run.tick);
+    this.fence = begun.run.fence;
+    this.tryNumber = begun.run.tryNumber;
+    this.#begun = begun;
+    this.#clock = clock;
+    // Measured from before the request by which other processes learn of the run.
+    this.#until = begun.sentAt + begun.run.atMost;
+  }
+
+  get valid(): boolean {
+    return !this.#isOver && this.#whyNot() === undefined;
+  }
+
+  /** Milliseconds until the run has to stop if no further renewal succeeds. 0 when it is not valid. */
+  get validFor(): number {
+    const until = Math.min(this.#until, this.#begun.attempt.session.validUntil);
+    return this.valid ? Math.max(0, until - this.#clock.now()) : 0;
+  }
+
+  get signal(): AbortSignal {
+    return this.#controller.signal;
+  }
+
+  /**
+   * Runs the work. Resolves when it has ended, or a while after its time was up.
+   *
+   * @param stop - aborts if the program stops the run
+   */
+  async perform<T>(
+    work: (run: ScheduledRun) => T | Promise<T>,
+    stop: AbortSignal,
+  ): Promise<End<T>> {
+    const { session } = this.#begun.attempt;
+    // Runs as part of the work, as listeners of its signal may close the client; see `Works`.
+    const look = AsyncResource.bind((): void => this.#look(stop));
+    const left = this.#until - this.#clock.now();
+    const outOfTime: PromiseWithResolvers<void> = Promise.withResolvers();
+    const cancels = [
+      this.#clock.schedule(Math.max(0, left), look),
+      this.#clock.schedule(Math.max(0, left + GRACE_MS), outOfTime.resolve),
+    ];
+    const signals = [stop, session.signal];
+    for (const signal of signals) signal.addEventListener('abort', look, { once: true });
+    try {
+      look();
+      // The time of the run may be up before the work has started.
+      if (this.signal.aborted) return this.#end<T>(undefined, undefined);
+      const working = resultOf(() => work(this));
+      const ended = working.then(
+        (value) => this.#end(value, undefined),
+        (error: unknown) => this.#end<T>(undefined, { error }),
+      );
+      const abandoned = outOfTime.promise.then(() => this.#end<T>(undefined, undefined));
+      return await Promise.race([ended, abandoned]);
+    } finally {
+      this.#isOver = true;
+      for (const cancel of cancels) cancel();
+      for (const signal of signals) signal.removeEventListener('abort', look);
+    }
+  }
+
+  #look(stop: AbortSignal): void {
+    const why = this.#whyNot() ?? (stop.aborted ? stoppedBy(stop, this.name) : undefined);
+    if (why) this.#controller.abort(why);
+  }
+
+  #whyNot(): LeaseholdError | undefined {
+    if (!this.#begun.attempt.session.valid) {
+      return new LeaseholdError(
+        'LOST',
+        `the run of ${this.name} was lost with the session of its process: stop its work, as another run may begin`,
+      );
+    }
+    if (this.#clock.now() < this.#until) return undefined;
+    return new LeaseholdError(
+      'TIMEOUT',
+      `the run of ${this.name} has taken longer than atMost (${this.#limitText()}): stop its work, as another run may begin; give more time if it needs that`,
+    );
+  }
+
+  #limitText(): string {
+    const { atMost, tryNumber } = this.#begun.run;
+    return `${String(atMost)} ms${tryNumber === 1 ? '' : ', which earlier tries have left'}`;
+  }
+
+  #end<T>(value: T | undefined, thrown: { readonly error: unknown } | undefined): End<T> {
+    const told: unknown = this.signal.aborted ? this.signal.reason : this.#whyNot();
+    this.#isOver = true;
+    if (told === undefined) {
+      return { outcome: thrown ? 'failed' : 'done', error: thrown?.error, value };
+    }
+    const outcome = isLeaseholdError(told, 'LOST')
+      ? 'lost'
+      : isLeaseholdError(told, 'TIMEOUT')
+        ? 'timed-out'
+        : 'stopped';
+    return { outcome, error: thrown?.error ?? told, value };
+  }
+}
+
+function stoppedBy(stop: AbortSignal, name: string): LeaseholdError {
+  const cause: unknown = stop.reason;
+  if (isLeaseholdError(cause, 'CLOSED')) return cause;
+  return new LeaseholdError('ABORTED', `the run of ${name} was told to stop`, { cause });
+}

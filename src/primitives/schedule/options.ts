@@ -1,0 +1,116 @@
+import { foreignCron, hasDoubtfulDays } from '../../protocol/cron-dialects.ts';
+import { meantSeconds, milliseconds, textOfDuration, type Duration } from '../../util/duration.ts';
+import { invalid } from '../../util/errors.ts';
+import type { Plan } from '../../protocol/schedule.ts';
+import { ticksOf, type Ticks } from '../../protocol/ticks.ts';
+
+/** When a job runs, and for how long. Give either `every` or `cron`. */
+export interface OnceOptions {
+  /** The interval: at least 1 s. Ticks are at its multiples since 1970 in UTC, so `'1h'` means each full hour. */
+  readonly every?: Duration;
+  /** Minute, hour, day of the month, month, day of the week, with `L`, `W` and `#`. A field for the second may come first. */
+  readonly cron?: string;
+  /** The IANA time zone of `cron`, such as `'Europe/Berlin'`. The default is UTC. */
+  readonly timeZone?: string;
+  /**
+   * The longest time that a run may take, with all of its `retries`: from 1 s to 168 h. Then its `signal` aborts.
+   */
+  readonly atMost: Duration;
+  /** The shortest time between the starts of two runs. It has to be shorter than the time between ticks. Default: 0. */
+  readonly atLeast?: Duration;
+  /** `'last'` runs the latest tick at which no process could run, as soon as possible. The default is `'skip'`. */
+  readonly catchUp?: 'skip' | 'last';
+  /**
+   * How often a tick is tried again, in any process, if its run fails or is stopped, or if its process dies: up to 100
+   * times. A further try begins before the next tick, and before `atMost` is over. Default: 0.
+   */
+  readonly retries?: number;
+  /** The pause after a first try that has failed. It doubles with each further one. The default is 10 s. */
+  readonly backoff?: Duration;
+}
+
+const SHORTEST_MS = 1_000;
+const LONGEST_RUN_MS = 168 * 3_600_000;
+const MOST_RETRIES = 100;
+const BACKOFF = '10s';
+/** Ticks of a cron expression may have different distances, so several of them are examined. */
+const SAMPLE = 20;
+
+/** Expressions that a warning was given of. */
+const told = new Set<string>();
+
+/**
+ * @param now - milliseconds since the epoch
+ * @throws LeaseholdError `INVALID_ARGUMENT`
+ */
+export function planOf(
+  name: string,
+  options: OnceOptions,
+  now: number,
+): { plan: Plan; ticks: Ticks } {
+  const { cron, timeZone, catchUp = 'skip', retries = 0 } = options;
+  const refuse = (why: string): never => {
+    throw invalid(`job ${name}: ${why}`);
+  };
+  if ((options.every === undefined) === (cron === undefined)) {
+    refuse('say when it is due, by every or by cron: one of them');
+  }
+  if (timeZone !== undefined && cron === undefined) {
+    refuse('timeZone goes with cron: every counts from 1970 in UTC');
+  }
+  const foreign = cron === undefined ? undefined : foreignCron(cron);
+  if (foreign) {
+    refuse(`${JSON.stringify(cron)} is written as for ${foreign.of}: write ${foreign.options}`);
+  }
+  if (cron !== undefined && hasDoubtfulDays(cron) && !told.has(cron)) {
+    told.add(cron);
+    process.emitWarning(
+      `leasehold: job ${name}: 1 is Monday in ${JSON.stringify(cron)}, and Sunday in Quartz: write names, such as MON`,
+    );
+  }
+  // The program may be written in JavaScript.
+  if (!['skip', 'last'].includes(catchUp)) refuse(`catchUp is 'skip' or 'last'`);
+  const every = options.every === undefined ? undefined : milliseconds(options.every, 'every');
+  if (every !== undefined && (every < SHORTEST_MS || !Number.isInteger(every))) {
+    const wanted = meantSeconds(options.every) ?? "give '1s' or more, in whole milliseconds";
+    refuse(`every is ${textOfDuration(options.every)}: ${wanted}`);
+  }
+  const atMost = Math.ceil(milliseconds(options.atMost, 'atMost'));
+  if (atMost < SHORTEST_MS || atMost > LONGEST_RUN_MS) {
+    const wanted = meantSeconds(options.atMost) ?? "give '1s' to '168h'";
+    refuse(`atMost is ${textOfDuration(options.atMost)}: ${wanted}`);
+  }
+  const atLeast = Math.ceil(milliseconds(options.atLeast ?? 0, 'atLeast'));
+  if (!Number.isInteger(retries) || retries < 0 || retries > MOST_RETRIES) {
+    refuse(`retries is a whole number from 0 to ${String(MOST_RETRIES)}`);
+  }
+  const backoff = Math.ceil(milliseconds(options.backoff ?? BACKOFF, 'backoff'));
+  const plan = { every, cron, timeZone, atMost, atLeast, catchUp, retries, backoff };
+  const ticks = ticksOf(plan);
+  const shortest = shortestGap(ticks, now);
+  if (shortest === undefined) refuse(`the moment of cron ${JSON.stringify(cron)} never comes`);
+  else if (atLeast >= shortest) {
+    refuse(
+      `atLeast is ${String(atLeast)} ms, and there are ticks ${String(shortest)} ms apart: give a shorter one, or ticks would be left out`,
+    );
+  }
+  const room = Math.min(atMost, shortest ?? Infinity);
+  if (retries > 0 && backoff >= room) {
+    refuse(
+      `backoff is ${String(backoff)} ms, and a further try has to begin within ${String(room)} ms, before ${room === atMost ? 'atMost is over' : 'the next tick'}: give a shorter one`,
+    );
+  }
+  return { plan, ticks };
+}
+
+/** The shortest time between ticks. Undefined if there are none, infinite if there is one. */
+function shortestGap(ticks: Ticks, now: number): number | undefined {
+  let last = ticks.next(now);
+  let shortest = last === undefined ? undefined : Infinity;
+  for (let count = 1; count < SAMPLE && last !== undefined; count += 1) {
+    const next = ticks.next(last);
+    if (next !== undefined) shortest = Math.min(shortest ?? Infinity, next - last);
+    last = next;
+  }
+  return shortest;
+}

@@ -1,0 +1,94 @@
+import { textOf } from '../../util/errors.ts';
+import { writeOutcome, type ScheduleTarget } from './target.ts';
+import type { Begun } from './begin.ts';
+import { LiveRun, type End, type ScheduledRun } from './live-run.ts';
+import { parseSchedule, startOf, type LastRun } from '../../protocol/schedule.ts';
+import { withEnd } from '../../protocol/schedule-writes.ts';
+
+/** How much of an error of the work the record contains. Logs contain all of it. */
+const MOST_MESSAGE_CHARACTERS = 512;
+
+/**
+ * Runs the work, stores how it has ended, and reports both as events.
+ *
+ * @throws LeaseholdError if the API server refuses to store the end
+ */
+export async function perform<T>(
+  target: ScheduleTarget,
+  begun: Begun,
+  work: (run: ScheduledRun) => T | Promise<T>,
+  stop: AbortSignal,
+): Promise<End<T>> {
+  const { run } = begun;
+  const { parts } = target.context;
+  const schedule = target.name.original;
+  const [tick, attempt] = [new Date(run.tick).toISOString(), run.id];
+  const { fence, tryNumber } = run;
+  const lateMs = Math.round(run.began - run.tick);
+  parts.observe({ type: 'run-began', schedule, tick, attempt, fence, lateMs, tryNumber });
+  const live = new LiveRun(schedule, begun, parts.clock);
+  const end = await live.perform(work, stop);
+  const ranMs = Math.round(parts.clock.now() - begun.sentAt);
+  let confirmed = false;
+  try {
+    confirmed = await finish(target, begun, end, stop);
+  } finally {
+    const { outcome } = end;
+    const ended = { schedule, tick, attempt, outcome, ranMs, confirmed };
+    if (outcome === 'done' || outcome === 'stopped') {
+      parts.observe({ type: 'run-ended', ...ended });
+    } else {
+      parts.observe({ type: 'run-failed', ...ended, error: textOf(end.error) });
+    }
+  }
+  return end;
+}
+
+/**
+ * Stores how the run has ended, if the record still names the run. Sends one PUT.
+ *
+ * @returns whether the end is stored
+ * @throws LeaseholdError of a refusal
+ */
+async function finish(
+  target: ScheduleTarget,
+  { attempt, run, record: begun }: Begun,
+  end: End<unknown>,
+  stop: AbortSignal,
+): Promise<boolean> {
+  const { api, parts } = target.context;
+  const last: LastRun = {
+    ...startOf(run),
+    ended: target.clock.now(),
+    outcome: end.outcome,
+    message: end.outcome === 'done' ? undefined : messageOf(end.error),
+  };
+  const isOurs = (one: LastRun | undefined): boolean =>
+    one?.tick === run.tick && one.session === run.session && one.outcome === end.outcome;
+  attempt.leave();
+  /** Undefined as long as the record may still name the run. */
+  let isWritten: boolean | undefined;
+  try {
+    isWritten = await writeOutcome(target, attempt.session, begun, stop, (lease) => {
+      if (!lease) return { result: false };
+      const record = parseSchedule(lease);
+      if (record.run?.id !== run.id) {
+        return { result: [record.last, ...record.earlier].some(isOurs) };
+      }
+      return {
+        write: () => api.replace(withEnd(record, last, parts.clock.wall())),
+        done: () => true,
+      };
+    });
+    return isWritten ?? false;
+  } finally {
+    // If the record still names the run, the session disowns it, so that others can go on.
+    if (isWritten === undefined) attempt.disown('its end could not be written down');
+    else attempt.gone();
+  }
+}
+
+function messageOf(error: unknown): string | undefined {
+  const text = textOf(error);
+  return text === '' ? undefined : text.slice(0, MOST_MESSAGE_CHARACTERS);
+}

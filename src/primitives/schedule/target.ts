@@ -1,0 +1,128 @@
+import type { LeaseName } from '../../protocol/lease-name.ts';
+import type { Parts } from '../../util/parts.ts';
+import { type Plan, parseSchedule, type ScheduleRecord } from '../../protocol/schedule.ts';
+import type { StatusReader } from '../../protocol/status.ts';
+import type { Ticks } from '../../protocol/ticks.ts';
+import type { Works } from '../../util/works.ts';
+import type { LeaseApi } from '../../kube/lease/lease-api.ts';
+import type { LeaseView } from '../../kube/lease/lease-view.ts';
+import type { Trouble } from '../../kube/lease/trouble.ts';
+import type { Deaths } from '../../session/deaths.ts';
+import type { Sessions } from '../../session/sessions.ts';
+import type { JobClock } from './job-clock.ts';
+import type { Sighting } from '../../util/sighting.ts';
+import type { Lease } from '../../protocol/lease.ts';
+import { compareAndSwap, type Decision } from '../../kube/lease/compare-and-swap.ts';
+import { isAborted } from '../../util/abort.ts';
+import { newSchedule } from '../../protocol/schedule-writes.ts';
+import { isConflict, isMissing, type LeaseOutcome } from '../../kube/outcome.ts';
+import type { Session } from '../../session/session.ts';
+
+export interface ScheduleContext {
+  readonly api: LeaseApi;
+  readonly parts: Parts;
+  readonly sessions: Sessions;
+  readonly deaths: Deaths;
+  readonly works: Works;
+  readonly status: StatusReader;
+  /** The name of this process for people. */
+  readonly identity: string;
+}
+
+export interface ScheduleTarget {
+  readonly context: ScheduleContext;
+  readonly name: LeaseName;
+  readonly plan: Plan;
+  readonly ticks: Ticks;
+  readonly clock: JobClock;
+  /** Since when this process has seen the same run in the record. */
+  readonly sighting: Sighting;
+  readonly trouble: Trouble;
+  /** What this process knows of the record. It is watched while the job runs. */
+  readonly view: LeaseView;
+}
+
+/**
+ * Reads the schedule, or creates it if there is none. Sends one GET and, if needed, one CREATE. Retries while the API
+ * server cannot be reached.
+ *
+ * @returns undefined if `signal` has aborted
+ * @throws LeaseholdError `FOREIGN_LEASE`, `UNREADABLE_RECORD`, or of a refusal
+ */
+export async function readSchedule(
+  target: ScheduleTarget,
+  signal: AbortSignal,
+): Promise<ScheduleRecord | undefined> {
+  while (!isAborted(signal)) {
+    const read = await timed(target, () => target.view.read({ signal }));
+    if (read.kind === 'done') {
+      target.trouble.over();
+      return parseSchedule(read.body);
+    }
+    if (!isMissing(read)) {
+      if (!isAborted(signal)) await target.trouble.wait(read, 'read', signal);
+      continue;
+    }
+    const created = await create(target);
+    if (created.kind === 'done') return parseSchedule(created.body);
+    // The next read shows whether another process has created it, or this one after all.
+    if (!isConflict(created)) await target.trouble.wait(created, 'create', signal);
+  }
+  return undefined;
+}
+
+/** The new schedule names no run, so it does no harm if it is stored late. */
+function create(target: ScheduleTarget): Promise<LeaseOutcome> {
+  const { name, plan, context } = target;
+  const { api, parts } = context;
+  const lease = newSchedule(name, api.namespace, plan, parts.clock.wall());
+  return timed(target, () => api.create(lease));
+}
+
+/** Passes the server's time in each answer to the clock. */
+async function timed(
+  { clock, context }: ScheduleTarget,
+  send: () => Promise<LeaseOutcome>,
+): Promise<LeaseOutcome> {
+  const sentAt = context.parts.clock.now();
+  const outcome = await send();
+  if (outcome.kind === 'done') clock.learn(outcome.serverTime, sentAt);
+  return outcome;
+}
+
+/** Without a valid session, others find out by themselves that the run is over. */
+const LONGEST_WITHOUT_SESSION_MS = 1_000;
+
+/**
+ * Writes what became of a run, by compare-and-swap. Retries while the API server cannot be reached, but for one TTL at
+ * most after `stop` has aborted, or for a shorter time if the session is lost.
+ *
+ * @param known - the record is read first if undefined
+ * @returns undefined if the time was up
+ * @throws LeaseholdError of a refusal
+ */
+export async function writeOutcome(
+  { context, name, trouble }: ScheduleTarget,
+  session: Session,
+  known: ScheduleRecord | undefined,
+  stop: AbortSignal,
+  decide: (lease: Lease | undefined) => Decision<boolean>,
+): Promise<boolean | undefined> {
+  const { api, parts } = context;
+  const { clock } = parts;
+  const late = new AbortController();
+  let cancel = (): void => undefined;
+  const begin = (): void => {
+    const left = session.valid ? session.ttl * 1_000 : LONGEST_WITHOUT_SESSION_MS;
+    cancel = clock.schedule(left, () => late.abort());
+  };
+  if (stop.aborted) begin();
+  else stop.addEventListener('abort', begin, { once: true });
+  try {
+    const workshop = { api, clock, trouble, signal: late.signal };
+    return await compareAndSwap(workshop, name.lease, known, decide);
+  } finally {
+    stop.removeEventListener('abort', begin);
+    cancel();
+  }
+}

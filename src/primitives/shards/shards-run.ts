@@ -1,0 +1,209 @@
+import { pause } from '../../util/clock.ts';
+import { LeaseholdError, isLeaseholdError } from '../../util/errors.ts';
+import { Wakeup } from '../../util/wakeup.ts';
+import type { Group } from '../group/group.ts';
+import type { Member, Membership } from '../group/member.ts';
+import { assign } from './assign.ts';
+import type { MemberOptions } from './shards.ts';
+import { Tending, type TendingContext } from './shard-worker.ts';
+
+/** Members that start together wait this long, so that the first one does not take all shards. */
+const FIRST_REST_MS = 1_000;
+/** Within this time, a thousand clients connect to a new member. */
+const CLIENTS_MS = 2_000;
+/** If its Pod was deleted by force, the process has ended by then. */
+const AFTER_DELETION_MS = 2_000;
+/** How long a leaving member keeps a shard while its next owner does not wait for it. */
+const PATIENCE_MS = 10_000;
+/**
+ * The same where the next owner begins at once with what is free. If the Pod is gone, the kubelet kills after 2 s, in which
+ * a busy machine must have released all.
+ */
+const PATIENCE_WITH_CLIENTS_MS = 500;
+
+/**
+ * One running member. It joins the group, computes its shards whenever the members change, and tends these. If it
+ * learns of a change late, a shard starts late. Exclusivity depends only on the locks.
+ */
+export class ShardsRun {
+  readonly #context: TendingContext;
+  readonly #group: Group;
+  readonly #count: number;
+  readonly #tended = new Map<number, Tending>();
+  readonly #wakeup = new Wakeup();
+  readonly #options: MemberOptions;
+  #membership: Membership | undefined;
+  /** Aborts when it may take shards over from others. */
+  #rest = new AbortController();
+  #cancelRest: () => void = () => undefined;
+  #assigned: { readonly members: string; readonly mine: ReadonlySet<number> } | undefined;
+
+  constructor(context: TendingContext, group: Group, count: number, options: MemberOptions) {
+    this.#context = context;
+    this.#group = group;
+    this.#count = count;
+    this.#options = options;
+  }
+
+  /**
+   * Resolves when `stop` has aborted, all work has ended and all shards are released.
+   *
+   * @throws LeaseholdError if the API server refuses the member for good
+   */
+  async run(stop: AbortSignal): Promise<void> {
+    stop.addEventListener('abort', this.#wakeup.wake);
+    const unfollow = this.#group.follow(this.#wakeup.wake);
+    try {
+      while (!stop.aborted) {
+        this.#membership = await this.#join(stop);
+        if (!this.#membership) break;
+        await this.#tendWhile(this.#membership, stop);
+        // Others would leave shards to a member that ends soon.
+        if ((await this.#membership.withdraw()) && this.#isAnybodyElse) {
+          await pause(this.#context.parts.clock, AFTER_DELETION_MS, stop);
+        }
+      }
+    } finally {
+      await this.#leave(stop);
+      stop.removeEventListener('abort', this.#wakeup.wake);
+      unfollow();
+    }
+  }
+
+  async #join(stop: AbortSignal): Promise<Membership | undefined> {
+    try {
+      const metadata = { ...this.#options.metadata, shards: this.#count };
+      const membership = await this.#group.join({ metadata, signal: stop });
+      membership.signal.addEventListener('abort', this.#wakeup.wake);
+      const { clock } = this.#context.parts;
+      const rest = new AbortController();
+      rest.signal.addEventListener('abort', this.#wakeup.wake);
+      this.#rest = rest;
+      this.#cancelRest();
+      const delay = this.#options.hasClients ? CLIENTS_MS : FIRST_REST_MS;
+      this.#cancelRest = clock.schedule(delay, () => rest.abort());
+      return membership;
+    } catch (error) {
+      if (stop.aborted || isLeaseholdError(error, 'CLOSED')) return undefined;
+      throw error;
+    }
+  }
+
+  async #tendWhile(membership: Membership, stop: AbortSignal): Promise<void> {
+    while (!stop.aborted && membership.valid) {
+      const mine = this.#mine(membership.id);
+      if (mine) this.#tend(mine);
+      await this.#wakeup.wait();
+    }
+    if (stop.aborted) return;
+    // It keeps the shards that it holds and joins again. It gives up those that it waits for, as others may own them.
+    const reason = this.#aborted('the membership of its owner was lost');
+    for (const tending of this.#tended.values()) if (!tending.holds) tending.end(reason);
+  }
+
+  /** Undefined until the group is known and includes this member. */
+  #mine(me: string): ReadonlySet<number> | undefined {
+    const { takesPart = () => true } = this.#options;
+    const members = this.#group.known?.filter(takesPart);
+    if (!members?.some(({ id }) => id === me)) return undefined;
+    const ids = idsOf(members, this.#count);
+    const key = ids.join(' ');
+    if (this.#assigned?.members === key) return this.#assigned.mine;
+    const owners = assign(ids, this.#count);
+    const mine = new Set([...owners.keys()].filter((shard) => owners[shard] === me));
+    this.#assigned = { members: key, mine };
+    this.#context.parts.observe({
+      type: 'shards-assigned',
+      shards: this.#context.name,
+      members: ids.length,
+      assigned: mine.size,
+      count: this.#count,
+    });
+    return mine;
+  }
+
+  #tend(mine: ReadonlySet<number>): void {
+    // The others do not have these shards, so no next owner would ever come.
+    const isOursToCount = this.#assigned?.members !== '';
+    const isMember = this.#options.hasClients ? this.#isMember : undefined;
+    for (const [shard, tending] of this.#tended) {
+      if (mine.has(shard)) tending.keep();
+      else if (!isOursToCount)
+        tending.end(this.#aborted('those who came first have another count'));
+      else tending.move(this.#aborted(`shard ${String(shard)} goes to another member`), isMember);
+    }
+    const isAlone = mine.size === this.#count;
+    if (this.#options.hasClients && isAlone) this.#rest.abort();
+    // Those with clients begin with what nobody owns.
+    if (!this.#options.hasClients && !this.#rest.signal.aborted) return;
+    for (const shard of mine) if (!this.#tended.has(shard)) this.#begin(shard);
+  }
+
+  #begin(shard: number): void {
+    const tending = new Tending(this.#context, shard, this.#rest.signal);
+    this.#tended.set(shard, tending);
+    void tending.over.then(() => {
+      this.#tended.delete(shard);
+      // The shard may have been lost, or it may belong to this member again.
+      this.#wakeup.wake();
+    });
+  }
+
+  /** Leaves the group, so that the others queue for its shards, and releases each shard when its next owner waits. */
+  async #leave(stop: AbortSignal): Promise<void> {
+    this.#cancelRest();
+    const reason = this.#endOf(stop);
+    for (const tending of this.#tended.values()) tending.move(reason);
+    const leaving = [...this.#tended.values()].map(({ over }) => over);
+    const over = new AbortController();
+    over.signal.addEventListener('abort', this.#wakeup.wake);
+    const { clock } = this.#context.parts;
+    const patience = this.#options.hasClients ? PATIENCE_WITH_CLIENTS_MS : PATIENCE_MS;
+    const until = clock.now() + patience;
+    const cancel = clock.schedule(patience, this.#wakeup.wake);
+    void Promise.all([this.#membership?.leave(), ...leaving]).then(() => over.abort());
+    while (!over.signal.aborted) {
+      // If all members leave at once, there is no next owner.
+      if (!this.#isAnybodyElse || clock.now() >= until) {
+        for (const tending of this.#tended.values()) tending.end(reason);
+      }
+      await this.#wakeup.wait();
+    }
+    cancel();
+  }
+
+  readonly #isMember = (session: string): boolean =>
+    this.#group.known?.some((member) => member.session === session) ?? false;
+
+  get #isAnybodyElse(): boolean {
+    const others = this.#group.known?.filter(({ id }) => id !== this.#membership?.id) ?? [];
+    return others.some(({ metadata }) => metadata.shards === this.#count);
+  }
+
+  #endOf({ reason }: AbortSignal): LeaseholdError {
+    if (isLeaseholdError(reason)) return reason;
+    return this.#aborted('the run ends', reason);
+  }
+
+  #aborted(why: string, cause?: unknown): LeaseholdError {
+    const message = `${why}: stop the work on this shard of ${this.#context.name}`;
+    return new LeaseholdError('ABORTED', message, { cause });
+  }
+}
+
+/**
+ * The members that share the shards. Empty if earlier members state another number of shards, as
+ * then a shard means something else to them.
+ */
+function idsOf(members: readonly Member[], count: number): string[] {
+  // One that states no number has no shards.
+  const owners = members.filter(({ metadata }) => typeof metadata.shards === 'number');
+  const [first] = owners.sort(byArrival);
+  if (first?.metadata.shards !== count) return [];
+  return members.filter(({ metadata }) => metadata.shards === count).map(({ id }) => id);
+}
+
+function byArrival(a: Member, b: Member): number {
+  if (a.arrival === b.arrival) return a.id < b.id ? -1 : 1;
+  return a.arrival < b.arrival ? -1 : 1;
+}

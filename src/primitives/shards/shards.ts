@@ -1,0 +1,202 @@
+import { mapSome } from '../../util/map-some.ts';
+import { linked } from '../../util/abort.ts';
+import { closed, LeaseholdError, invalid } from '../../util/errors.ts';
+import type { Metadata } from '../../protocol/metadata.ts';
+import type { Parts } from '../../util/parts.ts';
+import type { Status, StatusOptions } from '../../protocol/status.ts';
+import type { Ended } from '../../util/work-result.ts';
+import { type Group, Groups } from '../group/group.ts';
+import type { Member } from '../group/member.ts';
+import type { LeaseApi } from '../../kube/lease/lease-api.ts';
+import { Turns } from '../../kube/transport/turns.ts';
+import type { Lock } from '../lock/lock.ts';
+import type { OwnedShard, ShardWork } from './shard-worker.ts';
+import { ShardsRun } from './shards-run.ts';
+import { leaseName } from '../../protocol/lease-name.ts';
+import type { LockContext } from '../lock/context.ts';
+import { Locks } from '../lock/locks.ts';
+
+export interface ShardsOptions {
+  /** The number of shards, from 1 to 10,000. It must be the same in all programs. */
+  readonly count: number;
+}
+
+export interface ShardsRunOptions {
+  /** Ends the run. */
+  readonly signal?: AbortSignal;
+}
+
+/** What lock servers add. */
+export interface MemberOptions extends ShardsRunOptions {
+  /** What others can read about this member. */
+  readonly metadata?: Metadata;
+  /**
+   * For a few shards whose work has clients, which connect to a new member as soon as they see it. A member that is alone
+   * starts all shards at once. One that joins others gives the clients time to connect, before it takes shards over.
+   */
+  readonly hasClients?: boolean;
+  /** Members of which this is false get no shards. The default is all. */
+  readonly takesPart?: (member: Member) => boolean;
+}
+
+interface ShardsContext {
+  readonly api: LeaseApi;
+  readonly parts: Parts;
+  readonly group: (name: string) => Group;
+  readonly lock: (name: string) => Lock;
+}
+
+const MOST_SHARDS = 10_000;
+/** So many are read at a time. */
+const AT_ONCE = 8;
+/** So many are watched at a time, to see whether the next owner waits for them. */
+const MOST_HANDOVERS = 32;
+
+/** Work in a fixed number of parts. One living member at a time does each part. Create it with `Leasehold.shards`. */
+export class Shards {
+  readonly name: string;
+  readonly count: number;
+  readonly #context: ShardsContext;
+  readonly #closing: AbortSignal;
+  #running: Promise<void> | undefined;
+
+  /** @internal */
+  constructor(context: ShardsContext, name: string, count: number, closing: AbortSignal) {
+    this.name = name;
+    this.count = count;
+    this.#context = context;
+    this.#closing = closing;
+  }
+
+  /**
+   * Makes this process a member, and calls `work` for each shard that the member owns. When `signal` aborts or the
+   * client is closed, the member stops its work and hands its shards over. Then `run` resolves.
+   *
+   * `work` must stop when its `signal` aborts, as the next owner waits for that. `docs/shards.md` says what happens if
+   * it returns earlier or throws.
+   *
+   * @example
+   * ```ts
+   * await leasehold.shards('orders', { count: 64 }).run(async ({ shard, signal }) => {
+   *   while (!signal.aborted) await processOrders(shard, signal);
+   * });
+   * ```
+   * @throws LeaseholdError `REENTRANT` (this client already runs them), or as {@link Group.join}
+   */
+  async run<T>(
+    work: ((owned: OwnedShard) => T | Promise<T>) & Ended<T>,
+    options: ShardsRunOptions = {},
+  ): Promise<void> {
+    return this.runAs(work, options);
+  }
+
+  /** Who owns each shard, by its number: see {@link Lock.status}. Sends two GETs for each shard. */
+  async status(options: StatusOptions = {}): Promise<readonly Status[]> {
+    const shards = Array.from({ length: this.count }, (_, shard) => shard);
+    return mapSome(shards, AT_ONCE, (shard) =>
+      this.#context.lock(shardName(this.name, shard)).status(options),
+    );
+  }
+
+  /** @internal As {@link run}. */
+  async runAs(work: ShardWork, options: MemberOptions): Promise<void> {
+    if (this.#closing.aborted) throw closed();
+    if (this.#running) {
+      throw new LeaseholdError(
+        'REENTRANT',
+        `this client already runs the shards of ${this.name}: use one run() at a time`,
+      );
+    }
+    const running = this.#run(work, options);
+    this.#running = running.catch(() => undefined);
+    try {
+      await running;
+    } finally {
+      this.#running = undefined;
+    }
+  }
+
+  /** @internal Resolves when the run has ended. */
+  async over(): Promise<void> {
+    await this.#running;
+  }
+
+  async #run(work: ShardWork, options: MemberOptions): Promise<void> {
+    const { signal, hasClients } = options;
+    const { api, parts, group, lock } = this.#context;
+    const { signal: stop, unlink } = linked([signal, this.#closing]);
+    const context = {
+      ...{ name: this.name, api, parts, work },
+      starts: new Turns(hasClients ? Infinity : 1, parts.clock),
+      handovers: new Turns(MOST_HANDOVERS, parts.clock),
+      lockOf: (shard: number): Lock => lock(shardName(this.name, shard)),
+    };
+    const members = group(`${this.name}.members`);
+    try {
+      await new ShardsRun(context, members, this.count, options).run(stop);
+    } finally {
+      unlink();
+    }
+  }
+}
+
+/** The name of the lock of one shard. */
+function shardName(name: string, shard: number): string {
+  return `${name}.shard-${String(shard)}`;
+}
+
+/** @throws LeaseholdError `INVALID_ARGUMENT` */
+function checkCount(count: number): void {
+  if (Number.isSafeInteger(count) && count >= 1 && count <= MOST_SHARDS) return;
+  throw invalid(`there are from 1 to ${String(MOST_SHARDS)} shards: count is ${String(count)}`);
+}
+
+/** All shards of one process in one namespace. */
+export class AllShards {
+  readonly #context: ShardsContext;
+  readonly #shards = new Map<string, Shards>();
+  /**
+   * Separate from the client's other locks: these are released after the shards are handed over, the others at once.
+   */
+  readonly #locks: Locks;
+  readonly #groups: Groups;
+  readonly #closing = new AbortController();
+
+  constructor(context: LockContext) {
+    this.#locks = new Locks(context);
+    this.#groups = new Groups(context);
+    this.#context = {
+      api: context.api,
+      parts: context.parts,
+      group: (name) => this.#groups.group(name),
+      lock: (name) => this.#locks.lock(name),
+    };
+  }
+
+  /** Returns the same object for the same name. */
+  shards(name: string, { count }: ShardsOptions): Shards {
+    checkCount(count);
+    const { lease } = leaseName(name);
+    // Names of shards are longer, so check the longest one.
+    leaseName(shardName(name, count - 1));
+    let shards = this.#shards.get(lease);
+    if (!shards) {
+      shards = new Shards(this.#context, name, count, this.#closing.signal);
+      this.#shards.set(lease, shards);
+    }
+    if (shards.count === count) return shards;
+    throw invalid(
+      `this process has ${String(shards.count)} shards of ${name} already: it cannot have ${String(count)}`,
+    );
+  }
+
+  async close(): Promise<void> {
+    const reason = new LeaseholdError(
+      'CLOSED',
+      'the client was closed: stop the work on this shard',
+    );
+    this.#closing.abort(reason);
+    await Promise.all([...this.#shards.values()].map((shards) => shards.over()));
+    await Promise.all([this.#locks.close(), this.#groups.close()]);
+  }
+}

@@ -1,0 +1,180 @@
+import { linked, reasonOf, untilOver } from '../../util/abort.ts';
+import { formatEntry } from '../../protocol/entry.ts';
+import { isLeaseholdError, LeaseholdError } from '../../util/errors.ts';
+import { microTime } from '../../protocol/lease.ts';
+import type { Parts } from '../../util/parts.ts';
+import type { Deaths } from '../../session/deaths.ts';
+import type { Session } from '../../session/session.ts';
+import type { Sessions } from '../../session/sessions.ts';
+import { unknownOutcome } from './batch.ts';
+import type { Patience } from './patience.ts';
+import type { StateCell } from './state-cell.ts';
+import {
+  brokenBarrier,
+  fateOf,
+  type BarrierOperation,
+  type BarrierState,
+  type Fate,
+  type Joined,
+  type Outcome,
+} from './barrier-kind.ts';
+import { findDead, Witness } from './witness.ts';
+
+export type BarrierCell = StateCell<BarrierState, BarrierOperation, Outcome>;
+
+export interface BarrierContext {
+  readonly parts: Parts;
+  readonly sessions: Sessions;
+  readonly deaths: Deaths;
+}
+
+/**
+ * One party that arrives and waits for the others. Events only wake it up. The record says whether
+ * the generation has passed or is broken, and it is read again before this party gives up.
+ */
+export class Arrival {
+  readonly #context: BarrierContext;
+  readonly #name: string;
+  readonly #cell: BarrierCell;
+  readonly #patience: Patience;
+  /** Whether the record may contain this party. Then it has to be removed if this party gives up. */
+  #mayBeIn = false;
+
+  constructor(context: BarrierContext, name: string, cell: BarrierCell, patience: Patience) {
+    this.#context = context;
+    this.#name = name;
+    this.#cell = cell;
+    this.#patience = patience;
+  }
+
+  /**
+   * Resolves when all parties have arrived. If this party gives up, it first breaks the generation.
+   *
+   * @throws LeaseholdError `BROKEN`, `STATE_DISAGREES`, `LOST`, `UNKNOWN_OUTCOME`, or the reason why the wait ended
+   */
+  async run(): Promise<void> {
+    let isOver = false;
+    while (!isOver) isOver = await this.#attempt();
+  }
+
+  /** @returns false if the session was lost before this party had arrived: then it starts again */
+  async #attempt(): Promise<boolean> {
+    const { signal } = this.#patience;
+    const session = await untilOver(this.#context.sessions.current(), signal);
+    const attempt = session.newAttempt(this.#cell.name.lease);
+    const { id } = attempt;
+    const onLost = (): void => {
+      this.#patience.giveUp(
+        new LeaseholdError(
+          'LOST',
+          `the session of this process was lost while it waited at barrier ${this.#name}: the generation is broken`,
+        ),
+      );
+    };
+    try {
+      const joined = await this.#join(session, id);
+      if (joined) {
+        session.signal.addEventListener('abort', onLost, { once: true });
+        if (session.signal.aborted) onLost();
+        await this.#pass(session, id, joined);
+      }
+      attempt.gone();
+      return joined !== undefined;
+    } catch (error) {
+      if (this.#mayBeIn) attempt.disown('it is unknown whether it has arrived');
+      else attempt.gone();
+      throw error;
+    } finally {
+      session.signal.removeEventListener('abort', onLost);
+    }
+  }
+
+  async #pass(session: Session, id: string, joined: Joined): Promise<void> {
+    this.#mayBeIn = true;
+    const fate = await this.#fate(session, id, joined);
+    this.#mayBeIn = false;
+    if (fate === 'broken') throw brokenBarrier(this.#name);
+  }
+
+  /**
+   * Arrives. The last party first checks that all others live, and breaks the generation if one does not.
+   *
+   * @returns undefined if the session was lost before that
+   */
+  async #join(session: Session, id: string): Promise<Joined | undefined> {
+    const { signal } = this.#patience;
+    const { clock } = this.#context.parts;
+    const text = formatEntry({
+      session: session.name,
+      sessionUid: session.uid,
+      ttl: session.ttl,
+      mode: 'shared',
+      principal: session.principal,
+      since: microTime(clock.wall()),
+    });
+    let living: ReadonlySet<string> = new Set();
+    for (;;) {
+      const outdated = new AbortController();
+      const outdate = (): void => outdated.abort(new Error('it counts no more'));
+      session.signal.addEventListener('abort', outdate);
+      if (session.signal.aborted) outdate();
+      // An old observation does not prove that a party still lives.
+      const cancel = living.size > 0 ? clock.schedule(session.ttl * 1_000, outdate) : undefined;
+      const over = linked([signal, outdated.signal]);
+      try {
+        const operation = { do: 'arrive', id, text, living } as const;
+        const joined = await this.#cell.submit(operation, over.signal, true);
+        if (!joined.unseen) return joined;
+        const dead = await findDead(this.#context, this.#name, joined.unseen, signal);
+        if (signal.aborted) throw reasonOf(signal);
+        if (dead !== undefined) await this.#break(dead, joined, signal);
+        living = new Set([...living, ...joined.unseen.keys()]);
+      } catch (error) {
+        this.#mayBeIn = isLeaseholdError(error, 'UNKNOWN_OUTCOME');
+        if (error !== outdated.signal.reason) throw error;
+        if (signal.aborted) throw reasonOf(signal);
+        if (session.signal.aborted) return undefined;
+        living = new Set();
+      } finally {
+        cancel?.();
+        session.signal.removeEventListener('abort', outdate);
+        over.unlink();
+      }
+    }
+  }
+
+  async #fate(session: Session, id: string, joined: Joined): Promise<Fate> {
+    const witness = new Witness(this.#context, this.#name, { id, session }, (dead) => {
+      // If this write fails, the party notices the reason itself.
+      this.#break(dead, joined).catch(() => undefined);
+    });
+    try {
+      return await this.#cell.follow(
+        ({ state }) => {
+          const fate = fateOf(state, id, joined);
+          if (fate !== 'waiting') return fate;
+          witness.see(state.arrived);
+          return undefined;
+        },
+        this.#patience.signal,
+        (fate) => fate === 'broken',
+      );
+    } catch (error) {
+      // Break the generation, as this party does not come any more. This fails if all have arrived.
+      await this.#break(id, joined).catch((cause: unknown) => {
+        throw unknownOutcome(this.#name, 'it could not be taken back', cause);
+      });
+      this.#mayBeIn = false;
+      const { state } = await this.#cell.read(new AbortController().signal);
+      if (fateOf(state, id, joined) === 'passed') return 'passed';
+      throw error;
+    } finally {
+      witness.stop();
+    }
+  }
+
+  async #break(id: string, { era, generation }: Joined, signal?: AbortSignal): Promise<void> {
+    const operation = { do: 'break', id, era, generation } as const;
+    await this.#cell.submit(operation, signal, true);
+  }
+}

@@ -1,0 +1,114 @@
+import { isAborted, reasonOf, unlessAborted, untilOver } from '../../util/abort.ts';
+import { closed } from '../../util/errors.ts';
+import type { Status, StatusOptions } from '../../protocol/status.ts';
+import { unknownOutcome } from './batch.ts';
+import { Patience, type WaitOptions } from './patience.ts';
+import { Arrival, type BarrierCell, type BarrierContext } from './arrival.ts';
+
+export interface BarrierOptions {
+  /** Number of parties: from 1 to 500. */
+  readonly parties: number;
+}
+
+/** How long a party that gives up tries to notify the others. */
+const GRACE_MS = 5_000;
+
+/**
+ * A point that no party passes before all have arrived. Then it is ready for the next generation.
+ * Create it with `Leasehold.barrier`.
+ */
+export class Barrier {
+  readonly name: string;
+  /** The number of parties that this program states. */
+  readonly parties: number;
+  readonly #context: BarrierContext;
+  readonly #cell: () => BarrierCell;
+  readonly #waiting: Map<Patience, Promise<void>>;
+
+  /**
+   * @internal
+   * @param waiting - all calls that wait at any barrier of this client
+   */
+  constructor(
+    name: string,
+    parties: number,
+    context: BarrierContext,
+    cell: () => BarrierCell,
+    waiting: Map<Patience, Promise<void>>,
+  ) {
+    this.name = name;
+    this.parties = parties;
+    this.#context = context;
+    this.#cell = cell;
+    this.#waiting = waiting;
+  }
+
+  /**
+   * Arrives, and waits until all parties have arrived. Retries while the API server cannot be reached. Each call is one
+   * party, also within one process.
+   *
+   * If a party gives up (`timeout`, `signal`, `close()`) or its process dies, the generation is broken: all waiting
+   * calls fail with `BROKEN`, and so do later ones until {@link Barrier.reset}.
+   *
+   * If the session of another party seems dead, the last party waits for up to one TTL to be sure.
+   *
+   * @example
+   * ```ts
+   * await leasehold.barrier('phase', { parties: 3 }).arrive({ timeout: '10m' });
+   * ```
+   * @throws LeaseholdError `BROKEN`; `LOST`; `STATE_DISAGREES` if the barrier has another number of parties; or as
+   * {@link Counter.add}
+   */
+  async arrive(options: WaitOptions = {}): Promise<void> {
+    const cell = this.#cell();
+    const patience = new Patience(cell.subject, options);
+    const arriving = this.#arrive(cell, patience);
+    this.#waiting.set(patience, arriving);
+    try {
+      await arriving;
+    } finally {
+      patience.end();
+      this.#waiting.delete(patience);
+    }
+  }
+
+  /**
+   * Starts again with the number of parties that this program states. Waiting calls fail with `BROKEN`. See
+   * `docs/barrier.md`.
+   *
+   * @throws LeaseholdError as {@link Counter.add}
+   */
+  async reset(options: WaitOptions = {}): Promise<void> {
+    const { random } = this.#context.parts;
+    const era = `reset-${String(Math.floor(random() * 2 ** 48))}`;
+    await this.#cell().change({ do: 'reset', era }, options);
+  }
+
+  /** `state` says how many parties have arrived, and `queue` which: see {@link Lock.status}. */
+  async status(options: StatusOptions = {}): Promise<Status> {
+    return this.#cell().status(options);
+  }
+
+  async #arrive(cell: BarrierCell, patience: Patience): Promise<void> {
+    if (patience.signal.aborted) throw reasonOf(patience.signal);
+    const arriving = new Arrival(this.#context, this.name, cell, patience).run();
+    await unlessAborted(arriving, patience.signal);
+    if (!isAborted(patience.signal)) return;
+    const grace = new AbortController();
+    const cancel = this.#context.parts.clock.schedule(GRACE_MS, () => {
+      const reason = reasonOf(patience.signal);
+      grace.abort(unknownOutcome(this.name, 'the API server did not say in time', reason));
+    });
+    try {
+      await untilOver(arriving, grace.signal);
+    } finally {
+      cancel();
+    }
+  }
+}
+
+/** Gives up for all parties that wait, as the client closes. Resolves when the others are notified. */
+export async function leaveAll(waiting: ReadonlyMap<Patience, Promise<void>>): Promise<void> {
+  for (const patience of waiting.keys()) patience.giveUp(closed());
+  await Promise.allSettled(waiting.values());
+}

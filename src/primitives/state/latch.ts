@@ -1,0 +1,168 @@
+import { LeaseholdError, invalid } from '../../util/errors.ts';
+import type { Status, StatusOptions } from '../../protocol/status.ts';
+import { patiently, type WaitOptions } from './patience.ts';
+import { count as whole } from '../../protocol/state.ts';
+import type { StateCell } from './state-cell.ts';
+import type { StateKind } from './state-lease.ts';
+
+interface LatchState {
+  /** The count that it starts from. */
+  readonly count: number;
+  readonly left: number;
+  /** Starts at 1 and grows with each reset. */
+  readonly round: number;
+  /** The last round that was counted down to zero; 0 if there is none. */
+  readonly opened: number;
+}
+
+export type LatchOperation = { readonly do: 'down'; readonly n: number } | { readonly do: 'reset' };
+
+type Cell = StateCell<LatchState, LatchOperation, number>;
+
+export interface LatchOptions {
+  /** The count at which it starts: from 1 to 1,000,000,000. */
+  readonly count: number;
+}
+
+/**
+ * Processes can wait for a latch until others have counted it down to zero. Then it stays open
+ * until it is reset. It outlives all of them. Create it with `Leasehold.latch`.
+ */
+export class Latch {
+  readonly name: string;
+  /** The count that this program states. */
+  readonly size: number;
+  readonly #cell: () => Cell;
+
+  /** @internal */
+  constructor(name: string, size: number, cell: () => Cell) {
+    this.name = name;
+    this.size = size;
+    this.#cell = cell;
+  }
+
+  /**
+   * Counts down by `n`, exactly once and not below zero, and resolves with the remaining count. At zero the latch
+   * opens.
+   *
+   * @param n - from 1 to 1,000,000,000; the default is 1
+   * @example
+   * ```ts
+   * await leasehold.latch('imported', { count: 3 }).countDown();
+   * ```
+   * @throws LeaseholdError `STATE_DISAGREES` if the latch has another count; or as {@link Counter.add}
+   */
+  async countDown(n = 1, options: WaitOptions = {}): Promise<number> {
+    if (!isLatchCount(n)) {
+      throw invalid(
+        `a latch is counted down by a whole number from 1 to 1,000,000,000: this is ${String(n)}`,
+      );
+    }
+    return this.#cell().change({ do: 'down', n }, options);
+  }
+
+  /**
+   * Waits until the latch is open.
+   *
+   * @throws LeaseholdError as {@link Latch.countDown}, except `UNKNOWN_OUTCOME`
+   */
+  async wait(options: WaitOptions = {}): Promise<void> {
+    const cell = this.#cell();
+    await patiently(cell.subject, options, (signal) => this.#untilOpen(cell, signal));
+  }
+
+  /**
+   * The remaining count.
+   *
+   * @throws LeaseholdError as {@link Latch.countDown}, except `UNKNOWN_OUTCOME`
+   */
+  async count(options: WaitOptions = {}): Promise<number> {
+    const state = await this.#cell().look(options);
+    checkAgreed(this.name, this.size, state);
+    return state.left;
+  }
+
+  /**
+   * Closes the latch and starts again with the count that this program states. See `docs/latch.md`.
+   *
+   * @throws LeaseholdError as {@link Latch.countDown}, except `STATE_DISAGREES`
+   */
+  async reset(options: WaitOptions = {}): Promise<void> {
+    await this.#cell().change({ do: 'reset' }, options);
+  }
+
+  /** `state` says whether the latch is open, or how much is left: see {@link Lock.status}. */
+  async status(options: StatusOptions = {}): Promise<Status> {
+    return this.#cell().status(options);
+  }
+
+  async #untilOpen(cell: Cell, signal: AbortSignal): Promise<void> {
+    const first = await cell.read(signal);
+    checkAgreed(this.name, this.size, first.state);
+    if (first.state.left === 0) return;
+    await cell.follow(
+      ({ state, uid }) => {
+        checkAgreed(this.name, this.size, state);
+        // If the latch was created after the wait began, any opened round counts.
+        const isOpen = state.opened >= (uid === first.uid ? first.state.round : 1);
+        return isOpen ? { uid } : undefined;
+      },
+      signal,
+      // The reader may still know the old latch, which was deleted.
+      ({ uid }) => uid !== first.uid,
+    );
+  }
+}
+
+export function isLatchCount(count: unknown): count is number {
+  return Number.isInteger(count) && (count as number) >= 1 && (count as number) <= 1_000_000_000;
+}
+
+/** A latch with the count that the program states. The result of its operations is the remaining count. */
+export function latchKind(
+  name: string,
+  count: number,
+): StateKind<LatchState, LatchOperation, number> {
+  return {
+    name: 'latch',
+    initial: { count, left: count, round: 1, opened: 0 },
+    read: ({ fields }) =>
+      latchOf(['count', 'left', 'round', 'opened'].map((key) => fields.get(key))),
+    fields: ({ count: of, left, round, opened }) => ({
+      count: String(of),
+      left: String(left),
+      round: String(round),
+      opened: String(opened),
+    }),
+    apply: (state, operation) => {
+      if (operation.do === 'reset') {
+        const isUntouched = state.left === count && state.count === count;
+        const anew = { ...state, count, left: count, round: state.round + 1 };
+        return { state: isUntouched ? state : anew, result: count };
+      }
+      checkAgreed(name, count, state);
+      const left = Math.max(0, state.left - operation.n);
+      if (state.left === 0) return { state, result: 0 };
+      const opened = left === 0 ? state.round : state.opened;
+      return { state: { ...state, left, opened }, result: left };
+    },
+    note: ({ count: of, left, round, opened }) => [of, left, round, opened].join(':'),
+    recall: (note) => latchOf(note.split(':')),
+  };
+}
+
+/** @throws LeaseholdError `STATE_DISAGREES` */
+function checkAgreed(name: string, stated: number, { count }: LatchState): void {
+  if (count === stated) return;
+  throw new LeaseholdError(
+    'STATE_DISAGREES',
+    `latch ${name} is counted down from ${String(count)}, and this program states ${String(stated)}: state the same everywhere, or start again with reset()`,
+  );
+}
+
+function latchOf(texts: readonly (string | undefined)[]): LatchState | undefined {
+  const [count, left, round, opened] = texts.map(whole);
+  if (count === undefined || left === undefined) return undefined;
+  if (round === undefined || opened === undefined) return undefined;
+  return { count, left, round, opened };
+}

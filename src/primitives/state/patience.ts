@@ -1,0 +1,78 @@
+import type { Clock } from '../../util/clock.ts';
+import { hintOfSeconds, limitOf, type Duration } from '../../util/duration.ts';
+import { LeaseholdError } from '../../util/errors.ts';
+
+/** How long a call waits. */
+export interface WaitOptions {
+  /** How long to wait at most, such as `'30s'`. By default, and with `Infinity`, there is no limit. */
+  readonly timeout?: Duration;
+  /** Stops the wait. */
+  readonly signal?: AbortSignal;
+}
+
+export interface Subject {
+  readonly clock: Clock;
+  /** For messages, such as `counter orders`. */
+  readonly what: string;
+  /** The last failure of the API server since `moment`; see `troubleOf`. */
+  readonly troubleSince: (moment: number) => LeaseholdError | undefined;
+}
+
+/** Limits the wait of one call. When it ends, `signal` aborts with the error to throw. */
+export class Patience {
+  readonly #controller = new AbortController();
+  readonly #end: () => void;
+
+  /** @throws LeaseholdError `INVALID_ARGUMENT` if `timeout` is no duration */
+  constructor({ clock, what, troubleSince }: Subject, { timeout, signal }: WaitOptions) {
+    const since = clock.now();
+    const limit = limitOf(timeout);
+    const onAbort = (): void => {
+      const cause: unknown = signal?.reason;
+      this.giveUp(new LeaseholdError('ABORTED', `the wait for ${what} was aborted`, { cause }));
+    };
+    const cancel =
+      limit === undefined
+        ? undefined
+        : clock.schedule(limit, () => {
+            const cause = troubleSince(since);
+            const why =
+              cause?.message ?? 'wait longer, or see whether the API server can be reached';
+            const message = `the wait for ${what} took longer than ${String(limit)} ms: ${why}${hintOfSeconds(timeout)}`;
+            this.giveUp(new LeaseholdError('TIMEOUT', message, cause && { cause }));
+          });
+    signal?.addEventListener('abort', onAbort, { once: true });
+    this.#end = () => {
+      cancel?.();
+      signal?.removeEventListener('abort', onAbort);
+    };
+    if (signal?.aborted) onAbort();
+  }
+
+  get signal(): AbortSignal {
+    return this.#controller.signal;
+  }
+
+  giveUp(error: LeaseholdError): void {
+    this.end();
+    this.#controller.abort(error);
+  }
+
+  end(): void {
+    this.#end();
+  }
+}
+
+/** Runs `work` with a signal that aborts when the options say so. */
+export async function patiently<T>(
+  subject: Subject,
+  options: WaitOptions,
+  work: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  const patience = new Patience(subject, options);
+  try {
+    return await work(patience.signal);
+  } finally {
+    patience.end();
+  }
+}

@@ -1,0 +1,55 @@
+import { leaseName } from '../../protocol/lease-name.ts';
+import { StateCell, type StateContext } from './state-cell.ts';
+import type { StateKind } from './state-lease.ts';
+
+/** A state that was forgotten costs a read when it is used again. */
+const MOST_REMEMBERED = 1_000;
+
+export class States {
+  readonly #context: StateContext;
+  readonly #cells = new Map<string, StateCell<never, never, never>>();
+  readonly #closing = new AbortController();
+
+  constructor(context: StateContext) {
+    this.#context = context;
+  }
+
+  /**
+   * @param key - identifies the kind, with everything that the program states about it
+   * @throws LeaseholdError `INVALID_ARGUMENT`
+   */
+  cell<State, Operation, Result>(
+    original: string,
+    key: string,
+    kind: StateKind<State, Operation, Result>,
+  ): () => StateCell<State, Operation, Result> {
+    const name = leaseName(original);
+    const id = `${key} ${name.lease}`;
+    return () => {
+      // The same id stands for the same kind.
+      const known = this.#cells.get(id) as StateCell<State, Operation, Result> | undefined;
+      const cell = known ?? new StateCell(this.#context, name, kind);
+      if (this.#closing.signal.aborted) void cell.close();
+      // The map is ordered by last use.
+      this.#cells.delete(id);
+      this.#cells.set(id, cell as unknown as StateCell<never, never, never>);
+      this.#forget();
+      return cell;
+    };
+  }
+
+  /** Rejects all waiting calls. Resolves when no write is on its way. */
+  async close(): Promise<void> {
+    this.#closing.abort();
+    await Promise.all([...this.#cells.values()].map((cell) => cell.close()));
+  }
+
+  #forget(): void {
+    if (this.#cells.size <= MOST_REMEMBERED) return;
+    for (const [key, cell] of this.#cells) {
+      if (!cell.isIdle) continue;
+      this.#cells.delete(key);
+      return;
+    }
+  }
+}

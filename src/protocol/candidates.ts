@@ -1,0 +1,35 @@
+import type { Entry } from './entry.ts';
+import { unlessThrown } from '../util/errors.ts';
+import { parsePairs } from '../util/pairs.ts';
+
+/** A process with a `priority` that wants to lead, or leads. */
+export interface Candidate {
+  /** Its name in the Lease while it leads. */
+  readonly identity: string;
+  readonly priority: number;
+}
+
+/** The lock that all candidates of an election share, so that the entries of the dead are removed. */
+export function candidatesOf(lease: string): string {
+  return `candidates of ${lease}`;
+}
+
+export function candidateFields({ identity, priority }: Candidate): string {
+  return `candidate=${encodeURIComponent(identity.toWellFormed())} priority=${String(priority)}`;
+}
+
+export function candidateOf({ text }: Entry): Candidate | undefined {
+  const fields = parsePairs(text);
+  const identity = unlessThrown(() => decodeURIComponent(fields?.get('candidate') ?? ''));
+  const priority = parsePriority(fields?.get('priority'));
+  return identity && priority !== undefined ? { identity, priority } : undefined;
+}
+
+export function parsePriority(text = ''): number | undefined {
+  return /^-?[0-9]{1,7}$/.test(text) ? Number(text) : undefined;
+}
+
+/** For sorting: the highest priority first. */
+export function byPriority(a: Candidate, b: Candidate): number {
+  return b.priority - a.priority || (a.identity < b.identity ? -1 : 1);
+}

@@ -1,0 +1,38 @@
+import { LeaseholdError } from '../util/errors.ts';
+import { ROLE_LABEL, type Lease } from './lease.ts';
+
+const SCHEDULE_PREFIX = 'schedule.leasehold.dev/';
+const USERS: Readonly<Record<string, string>> = {
+  lock: 'a lock uses it',
+  session: 'it is the session of a process',
+  state: 'a counter, a latch or a barrier uses it',
+  server: 'a lock server uses it',
+};
+
+/**
+ * The error for a Lease that belongs to something else. It advises nobody to delete the Lease: without it, a job can run a
+ * tick twice, and a counter repeats its numbers.
+ *
+ * @param wanted - what the caller took it for, such as `lock`
+ */
+export function foreignLease(lease: Lease, wanted: string): LeaseholdError {
+  const { name, namespace } = lease.metadata;
+  const where = namespace === undefined ? '' : ` -n ${namespace}`;
+  return new LeaseholdError(
+    'FOREIGN_LEASE',
+    `Lease ${name} is no ${wanted}: ${userOf(lease)}. Use another name; to see who uses this one: leasehold describe ${name}${where}`,
+  );
+}
+
+function userOf({ metadata, spec }: Lease): string {
+  const { labels, annotations = {} } = metadata;
+  const role = labels?.[ROLE_LABEL];
+  if (spec?.strategy) {
+    return `the coordinated leader election of Kubernetes uses it (strategy ${spec.strategy})`;
+  }
+  if (role === undefined) return `it has no label ${ROLE_LABEL}, so another program uses it`;
+  if (Object.keys(annotations).some((key) => key.startsWith(SCHEDULE_PREFIX))) {
+    return 'a scheduled job uses it';
+  }
+  return USERS[role] ?? `it has the label ${ROLE_LABEL}=${role}`;
+}

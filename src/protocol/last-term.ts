@@ -1,0 +1,46 @@
+import { moment, objectOf, optional, text, whole } from '../util/json-fields.ts';
+import { LAST_TERM_ANNOTATION, type Lease } from './lease.ts';
+
+/**
+ * Why a term ended. `asked`: the leader was asked to resign. `stopped`: its process stopped in good order. `ended`: a
+ * supervisor or the operator saw that its process had ended. `forced`: a person released the Lease. `silent`: it did not
+ * renew, and another candidate took over. Later versions may have more.
+ */
+export type TermEnding =
+  'resigned' | 'asked' | 'unhealthy' | 'stopped' | 'ended' | 'forced' | 'silent';
+
+/** The term before the present one, or the last one if nobody leads. Milliseconds since the epoch, by the writers' clocks. */
+export interface LastTerm {
+  readonly leader: string;
+  readonly since: number | undefined;
+  readonly ended: number;
+  readonly reason: string;
+}
+
+export function lastTermNote(
+  { spec }: Lease,
+  ended: string,
+  reason: TermEnding,
+): Record<string, string> {
+  const { holderIdentity: leader, acquireTime: since, leaseTransitions: term } = spec ?? {};
+  const note = { v: 1, term: term ?? 0, leader, since, ended, reason };
+  return { [LAST_TERM_ANNOTATION]: JSON.stringify(note) };
+}
+
+/** Undefined if the Lease does not say it. Other libraries keep what was said of an earlier term. */
+export function lastTerm({ metadata, spec }: Lease): LastTerm | undefined {
+  const changes = spec?.leaseTransitions ?? 0;
+  const term = spec?.holderIdentity ? changes - 1 : changes;
+  try {
+    const note = objectOf(JSON.parse(metadata.annotations?.[LAST_TERM_ANNOTATION] ?? 'null'));
+    if (note.v !== 1 || whole(note.term) !== term) return undefined;
+    return {
+      leader: text(note.leader),
+      since: optional(note.since, moment),
+      ended: moment(note.ended),
+      reason: text(note.reason),
+    };
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,85 @@
+import { builtins } from '../util/builtins.ts';
+import { invalid } from '../util/errors.ts';
+import { NAME_ANNOTATION, ROLE_LABEL, type Lease } from './lease.ts';
+
+const DNS_SUBDOMAIN = /^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$/;
+const MOST_NAME_CHARACTERS = 1_024;
+const MOST_LABEL_CHARACTERS = 63;
+
+/** The Lease for a name. */
+export interface LeaseName {
+  /** `metadata.name` of the Lease: a DNS subdomain. */
+  readonly lease: string;
+  /** The name that applications use. `leasehold.dev/name` records it if it differs. */
+  readonly original: string;
+}
+
+/**
+ * The Lease of a lock or election. A DNS subdomain is used as it is. Any other string becomes a
+ * readable slug and 16 hex digits of its SHA-256, which two names share only with a probability of
+ * 2^-64. The name of the Lease itself stands for the same Lease.
+ */
+export function leaseName(original: string): LeaseName {
+  if (typeof original !== 'string' || original === '' || original.length > MOST_NAME_CHARACTERS) {
+    throw invalid(
+      `a name is any string of 1 to ${String(MOST_NAME_CHARACTERS)} characters; this one is ${typeof original === 'string' ? `${String(original.length)} long` : `of type ${typeof original}`}`,
+    );
+  }
+  if (original.length <= 253 && DNS_SUBDOMAIN.test(original)) return { lease: original, original };
+  const hash = hashOf(original);
+  const slug = slugOf(original, 40);
+  return { lease: slug === '' ? hash : `${slug}-${hash}`, original };
+}
+
+export function newMetadata(
+  role: 'lock' | 'state',
+  { lease: name, original }: LeaseName,
+  namespace: string,
+  annotations: Readonly<Record<string, string>> = {},
+): Lease['metadata'] {
+  const named = name === original ? {} : { [NAME_ANNOTATION]: original };
+  const labels = { [ROLE_LABEL]: role };
+  return { name, namespace, labels, annotations: { ...annotations, ...named } };
+}
+
+/** The value of the label `leasehold.dev/leader`: the name of the election's Lease, or a slug of it and a hash. */
+export function leaderLabelValue(lease: string): string {
+  if (lease.length <= MOST_LABEL_CHARACTERS) return lease;
+  const hash = hashOf(lease);
+  const beginning = lease.slice(0, MOST_LABEL_CHARACTERS - hash.length - 1);
+  return `${beginning.replace(/[.-]+$/, '')}-${hash}`;
+}
+
+/** Derives the start of a session's name from the name of its Pod or host. */
+export function sessionPrefix(host: string): string {
+  const slug = slugOf(host, 200);
+  return slug === '' ? 'host' : slug;
+}
+
+function hashOf(name: string): string {
+  // Half of a surrogate pair, as a cut may leave it, cannot be encoded in UTF-8.
+  const bytes = Buffer.from(name, name.isWellFormed() ? 'utf8' : 'utf16le');
+  return builtins.crypto.createHash('sha256').update(bytes).digest('hex').slice(0, 16);
+}
+
+function slugOf(text: string, most: number): string {
+  return text
+    .toLowerCase()
+    .replace(/[^a-z0-9]+/g, '-')
+    .slice(0, most)
+    .replace(/^-+|-+$/g, '');
+}
+
+export function checkNamespace(namespace: string): void {
+  if (namespace.length > 63 || !/^[a-z0-9]([-a-z0-9]*[a-z0-9])?$/.test(namespace)) {
+    throw invalid(
+      `namespace ${JSON.stringify(namespace)} is not a DNS label (a-z, 0-9 and -, at most 63 characters)`,
+    );
+  }
+}
+
+export function randomHex(random: () => number): string {
+  return Math.floor(random() * 0x1_0000_0000)
+    .toString(16)
+    .padStart(8, '0');
+}

@@ -1,0 +1,276 @@
+import type { Entry } from './entry.ts';
+import { LeaseholdError, unlessThrown } from '../util/errors.ts';
+import { foreignLease } from './foreign-lease.ts';
+import { ROLE_LABEL, versionOf, type Lease } from './lease.ts';
+import { objectOf, moment, optional, text, whole } from '../util/json-fields.ts';
+import type { Timing } from './ticks.ts';
+
+/** The annotations of a schedule, which is a Lease with the role `state`. Each one is a JSON object. */
+export const PLAN_ANNOTATION = 'schedule.leasehold.dev/plan';
+export const RUN_ANNOTATION = 'schedule.leasehold.dev/run';
+export const LAST_ANNOTATION = 'schedule.leasehold.dev/last';
+/** Version 0.1.0 keeps these as they are. Of the ones above it keeps only the fields that it knows. */
+export const EARLIER_ANNOTATION = 'schedule.leasehold.dev/earlier';
+export const PAUSED_ANNOTATION = 'schedule.leasehold.dev/paused';
+export const REQUEST_ANNOTATION = 'schedule.leasehold.dev/request';
+
+export const FORMAT = 1;
+
+/** What happens to ticks at which no process could run: they are skipped, or the last one is run late. */
+type CatchUp = 'skip' | 'last';
+
+/** When and how to run a job, as the program states it. Times are milliseconds. */
+export interface Plan extends Timing {
+  readonly atMost: number;
+  /** The minimal time between the starts of two runs. */
+  readonly atLeast: number;
+  readonly catchUp: CatchUp;
+  /** How often a tick may be tried again. */
+  readonly retries: number;
+  /** The pause before the second try. It doubles with each further one. */
+  readonly backoff: number;
+}
+
+/** Which try of its tick a run is. */
+export interface Try {
+  /** From 1. */
+  readonly tryNumber: number;
+  /** How often the tick may be tried again after its first try. */
+  readonly retries: number;
+  /** When the first try began. Undefined if this is the first one. */
+  readonly firstBegan: number | undefined;
+  /** The id of the {@link RunRequest} that it answers. */
+  readonly request: string | undefined;
+}
+
+/** A run that has begun and whose end is unknown. Times are milliseconds since the epoch. */
+export interface RunEntry extends Try {
+  readonly id: string;
+  readonly session: string;
+  readonly sessionUid: string;
+  /** Seconds. */
+  readonly ttl: number;
+  /** Name of the process, for people. */
+  readonly process: string;
+  readonly tick: number;
+  readonly began: number;
+  /** Milliseconds. */
+  readonly atMost: number;
+  /** The fencing token that the work has. */
+  readonly fence: bigint;
+}
+
+/**
+ * `done`: the work returned. `failed`: it threw. `timed-out`: it took longer than `atMost`. `stopped`: its program
+ * stopped it. `lost`: its process died or lost its session before it could report the end.
+ */
+const RUN_OUTCOMES = ['done', 'failed', 'timed-out', 'stopped', 'lost'] as const;
+export type RunOutcome = (typeof RUN_OUTCOMES)[number];
+
+/** Somebody has paused the job. Times are milliseconds since the epoch. */
+export interface Pausing {
+  /** Undefined if it cannot be read. */
+  readonly since: number | undefined;
+  /** When the job was resumed. Ticks up to then stay skipped. */
+  readonly until: number | undefined;
+  /** A user of the API server or a process, while the job is paused. */
+  readonly by?: string | undefined;
+  readonly reason?: string | undefined;
+}
+
+/** Somebody wants the job to run once, outside of its schedule. */
+export interface RunRequest {
+  readonly id: string;
+  /** Milliseconds since the epoch. */
+  readonly at: number;
+}
+
+export interface LastRun extends Try {
+  readonly tick: number;
+  readonly began: number;
+  /** Undefined if its process did not report the end. */
+  readonly ended: number | undefined;
+  readonly process: string;
+  readonly session: string;
+  readonly outcome: RunOutcome;
+  readonly message: string | undefined;
+}
+
+export interface ScheduleRecord {
+  readonly lease: Lease;
+  readonly version: bigint;
+  /** Milliseconds since the epoch. */
+  readonly createdAt: number | undefined;
+  /** Written by a newer version of leasehold, so this one never changes it. */
+  readonly isNewer: boolean;
+  readonly plan: Plan | undefined;
+  readonly run: RunEntry | undefined;
+  readonly last: LastRun | undefined;
+  /** The runs before the last one, the latest first. */
+  readonly earlier: readonly LastRun[];
+  readonly pausing: Pausing | undefined;
+  readonly request: RunRequest | undefined;
+}
+
+/** Whether the Lease is a schedule, even if it cannot be read. */
+export function isSchedule({ metadata }: Lease): boolean {
+  if (metadata.labels?.[ROLE_LABEL] !== 'state') return false;
+  return PLAN_ANNOTATION in (metadata.annotations ?? {});
+}
+
+export function parseSchedule(lease: Lease): ScheduleRecord {
+  const { name, annotations } = lease.metadata;
+  if (!isSchedule(lease) || lease.spec?.strategy) {
+    throw foreignLease(lease, 'scheduled job');
+  }
+  const parsed = { isNewer: false };
+  const read = <T>(key: string, as: (fields: Fields) => T): T | undefined => {
+    const value = annotations?.[key];
+    if (value === undefined) return undefined;
+    try {
+      const fields = objectOf(JSON.parse(value));
+      if (whole(fields.v) > FORMAT) parsed.isNewer = true;
+      return parsed.isNewer ? undefined : as(fields);
+    } catch (cause) {
+      throw new LeaseholdError(
+        'UNREADABLE_RECORD',
+        `annotation ${key} of Lease ${name} cannot be read, and nothing runs by this schedule: find out who wrote it, and correct it. Without it a tick may run twice`,
+        { cause },
+      );
+    }
+  };
+  const plan = read(PLAN_ANNOTATION, planOf);
+  const run = read(RUN_ANNOTATION, runOf);
+  const last = read(LAST_ANNOTATION, lastOf);
+  const createdAt = Date.parse(lease.metadata.creationTimestamp ?? '') || undefined;
+  const known = { lease, version: versionOf(lease), createdAt, isNewer: parsed.isNewer };
+  return { ...known, plan, run, last, ...extrasOf(annotations ?? {}) };
+}
+
+/** What no guarantee depends on. Parts that cannot be read are omitted, as the job can run without them. */
+function extrasOf(
+  annotations: Readonly<Record<string, string>>,
+): Pick<ScheduleRecord, 'earlier' | 'pausing' | 'request'> {
+  const read = <T>(key: string, as: (fields: Fields) => T): T | undefined =>
+    unlessThrown(() => as(objectOf(JSON.parse(annotations[key] ?? ''))));
+  const runs = read(EARLIER_ANNOTATION, ({ runs: all }) => all);
+  // Any value pauses the job, so that people can do it by `kubectl annotate`.
+  const isPausing = annotations[PAUSED_ANNOTATION] !== undefined;
+  const unknown = { since: undefined, until: undefined };
+  return {
+    earlier: (Array.isArray(runs) ? runs : []).flatMap(
+      (run) => unlessThrown(() => lastOf(objectOf(run))) ?? [],
+    ),
+    pausing: isPausing ? (read(PAUSED_ANNOTATION, pausingOf) ?? unknown) : undefined,
+    request: read(REQUEST_ANNOTATION, ({ id, at }) => ({ id: text(id), at: moment(at) })),
+  };
+}
+
+type Fields = Readonly<Record<string, unknown>>;
+
+function planOf(fields: Fields): Plan {
+  return {
+    every: optional(fields.everyMs, whole),
+    cron: optional(fields.cron, text),
+    timeZone: optional(fields.timeZone, text),
+    atMost: whole(fields.atMostMs),
+    atLeast: whole(fields.atLeastMs),
+    catchUp: fields.catchUp === 'last' ? 'last' : 'skip',
+    retries: optional(fields.retries, whole) ?? 0,
+    backoff: optional(fields.backoffMs, whole) ?? 0,
+  };
+}
+
+function pausingOf(fields: Fields): Pausing {
+  // If these two cannot be read, the end of the pause still counts.
+  const [by, reason] = [fields.by, fields.reason].map((said) => {
+    return typeof said === 'string' && said !== '' ? said : undefined;
+  });
+  const since = optional(fields.since, moment);
+  return { since, until: optional(fields.until, moment), by, reason };
+}
+
+function tryOf(fields: Fields): Try {
+  return {
+    tryNumber: optional(fields.tryNumber, whole) ?? 1,
+    retries: optional(fields.retries, whole) ?? 0,
+    firstBegan: optional(fields.firstBegan, moment),
+    request: optional(fields.request, text),
+  };
+}
+
+function runOf(fields: Fields): RunEntry {
+  return {
+    id: text(fields.attempt),
+    session: text(fields.session),
+    sessionUid: text(fields.uid),
+    ttl: whole(fields.ttl),
+    process: text(fields.process),
+    tick: moment(fields.tick),
+    began: moment(fields.began),
+    atMost: whole(fields.atMostMs),
+    fence: BigInt(text(fields.fence)),
+    ...tryOf(fields),
+  };
+}
+
+function lastOf(fields: Fields): LastRun {
+  const outcome = RUN_OUTCOMES.find((known) => known === fields.outcome);
+  if (!outcome) throw new TypeError('its outcome is none');
+  return {
+    tick: moment(fields.tick),
+    began: moment(fields.began),
+    ended: optional(fields.ended, moment),
+    process: text(fields.process),
+    session: text(fields.session),
+    outcome,
+    message: optional(fields.message, text),
+    ...tryOf(fields),
+  };
+}
+
+/** The last tick for which a run began. Undefined if there was none. */
+export function lastTick({ run, last }: Pick<ScheduleRecord, 'run' | 'last'>): number | undefined {
+  if (!run || !last) return run?.tick ?? last?.tick;
+  return Math.max(run.tick, last.tick);
+}
+
+export function lastBegan({ run, last }: ScheduleRecord): number | undefined {
+  if (!run || !last) return run?.began ?? last?.began;
+  return Math.max(run.began, last.began);
+}
+
+/** Whether a person wants that no tick of the job begins. */
+export function isPaused({ pausing }: Pick<ScheduleRecord, 'pausing'>): boolean {
+  return pausing !== undefined && pausing.until === undefined;
+}
+
+/** Whether the tick is skipped, as the job is paused, or was when it was due. */
+export function isSkipped(record: ScheduleRecord, tick: number): boolean {
+  return isPaused(record) || tick <= (record.pausing?.until ?? -Infinity);
+}
+
+/** What a run and its end have in common. */
+export function startOf(run: RunEntry): Omit<LastRun, 'ended' | 'outcome' | 'message'> {
+  const { tick, began, process, session, tryNumber, retries, firstBegan, request } = run;
+  return { tick, began, process, session, tryNumber, retries, firstBegan, request };
+}
+
+/** The run as an entry of its session, to check whether it is dead. */
+export function entryOf(
+  run: Pick<RunEntry, 'id' | 'session' | 'sessionUid' | 'ttl'> & Partial<RunEntry>,
+): Entry {
+  const { id, session, sessionUid, ttl, fence, began } = run;
+  return {
+    ...{ id, session, sessionUid, ttl, fence, since: began },
+    ...{
+      version: FORMAT,
+      mode: 'exclusive',
+      weight: 1,
+      of: undefined,
+      lockDelay: 0,
+      seen: undefined,
+      text: '',
+    },
+  };
+}

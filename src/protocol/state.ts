@@ -1,0 +1,162 @@
+import { LeaseholdError } from '../util/errors.ts';
+import { foreignLease } from './foreign-lease.ts';
+import { ROLE_LABEL, type Lease } from './lease.ts';
+import { formatPairs, parsePairs } from '../util/pairs.ts';
+
+/** The content of a Lease with the role `state`: `key=value` pairs separated by single spaces. */
+export const STATE_ANNOTATION = 'leasehold.dev/state';
+/** The last write of each writer: `applied.leasehold.dev/<writer>`. */
+const APPLIED_PREFIX = 'applied.leasehold.dev/';
+/** The parties that have arrived at a barrier: `party.leasehold.dev/<attempt id>`. */
+export const PARTY_PREFIX = 'party.leasehold.dev/';
+export const STATE_ROLE = 'state';
+/** Writers to keep in the record. */
+const MOST_APPLIED = 64;
+
+const STATE_VERSION = 1;
+const OF_ANY_KIND: readonly string[] = ['v', 'kind', 'writes', 'forgotten'];
+
+/** The last write of one writer. If its answer was lost, the writer finds out from this whether it was done. */
+export interface Applied {
+  readonly sequence: number;
+  /** The number of the write in the record. */
+  readonly at: number;
+  /** The state before it, in the short form of its kind. The results can be computed from it again. */
+  readonly from: string;
+}
+
+export interface StateRecord {
+  readonly lease: Lease;
+  readonly uid: string;
+  readonly kind: string;
+  /** All pairs, including unknown ones. */
+  readonly fields: ReadonlyMap<string, string>;
+  /** Number of writes since its creation. */
+  readonly writes: number;
+  /** Writers whose last write was this one or an earlier one may have been removed from the record. */
+  readonly forgotten: number;
+  readonly applied: ReadonlyMap<string, Applied>;
+}
+
+export function parseState(lease: Lease): StateRecord {
+  const { name, uid = '', labels, annotations = {} } = lease.metadata;
+  const role = labels?.[ROLE_LABEL];
+  if (role !== STATE_ROLE || lease.spec?.strategy) {
+    throw foreignLease(lease, 'counter, latch or barrier');
+  }
+  const fields = parsePairs(annotations[STATE_ANNOTATION] ?? '');
+  const version = count(fields?.get('v'));
+  if (version !== undefined && version > STATE_VERSION) {
+    throw unreadable(name, 'was written by a newer version of leasehold: update this program');
+  }
+  const kind = fields?.get('kind') ?? '';
+  const writes = count(fields?.get('writes') ?? '0');
+  const forgotten = count(fields?.get('forgotten') ?? '0');
+  if (!fields || version === undefined || kind === '') throw unreadableState(name);
+  if (writes === undefined || forgotten === undefined) throw unreadableState(name);
+  const applied = new Map<string, Applied>();
+  let isGarbled = false;
+  for (const [key, text] of Object.entries(annotations)) {
+    if (!key.startsWith(APPLIED_PREFIX)) continue;
+    const entry = parseApplied(text);
+    if (entry) applied.set(key.slice(APPLIED_PREFIX.length), entry);
+    else isGarbled = true;
+  }
+  // An unreadable entry may belong to any writer, so a missing entry proves nothing.
+  return { lease, uid, kind, fields, writes, forgotten: isGarbled ? writes : forgotten, applied };
+}
+
+/** Whether the Lease is a state, even if it cannot be read. */
+export function isState({ metadata }: Lease): boolean {
+  const isMeant = metadata.annotations?.[STATE_ANNOTATION] !== undefined;
+  return isMeant && metadata.labels?.[ROLE_LABEL] === STATE_ROLE;
+}
+
+export function describeState({ kind, fields, lease }: StateRecord): string {
+  const field = (key: string): string => fields.get(key) ?? '?';
+  switch (kind) {
+    case 'counter':
+      return field('value');
+    case 'latch':
+      return fields.get('left') === '0' ? 'open' : `${field('left')} of ${field('count')} left`;
+    case 'barrier': {
+      if (fields.get('broken') === '1') return 'broken';
+      const keys = Object.keys(lease.metadata.annotations ?? {});
+      const arrived = keys.filter((key) => key.startsWith(PARTY_PREFIX)).length;
+      return `${String(arrived)} of ${field('parties')} arrived`;
+    }
+    default:
+      return formatPairs([...fields].filter(([key]) => !OF_ANY_KIND.includes(key)));
+  }
+}
+
+/**
+ * The annotations after one more write of `writer`.
+ *
+ * @param fields - the new values of its kind; other pairs are kept
+ * @param entries - replace all annotations that start with `prefix`
+ */
+export function writtenState(
+  record: StateRecord,
+  fields: Readonly<Record<string, string>>,
+  entries: { readonly prefix: string; readonly texts: ReadonlyMap<string, string> } | undefined,
+  writer: string,
+  write: Omit<Applied, 'at'>,
+): Record<string, string> {
+  const at = record.writes + 1;
+  const applied = new Map(record.applied).set(writer, { ...write, at });
+  const dropped = [...applied].sort(([, a], [, b]) => a.at - b.at).slice(0, -MOST_APPLIED);
+  for (const [id] of dropped) applied.delete(id);
+  const forgotten = Math.max(record.forgotten, ...dropped.map(([, entry]) => entry.at));
+  const others = Object.entries(record.lease.metadata.annotations ?? {}).filter(
+    ([key]) => !key.startsWith(APPLIED_PREFIX) && !(entries && key.startsWith(entries.prefix)),
+  );
+  const pairs = new Map([...record.fields, ...Object.entries(fields)]);
+  pairs.set('writes', String(at)).set('forgotten', String(forgotten));
+  const own = [...(entries?.texts ?? [])].map(([id, text]) => [
+    `${entries?.prefix ?? ''}${id}`,
+    text,
+  ]);
+  return Object.fromEntries([
+    ...others,
+    [STATE_ANNOTATION, formatPairs(pairs)],
+    ...own,
+    ...[...applied].map(([id, entry]) => [APPLIED_PREFIX + id, appliedText(entry)]),
+  ]) as Record<string, string>;
+}
+
+export function newStateText(kind: string, fields: Readonly<Record<string, string>>): string {
+  const head = { v: String(STATE_VERSION), kind };
+  return formatPairs(Object.entries({ ...head, ...fields, writes: '0', forgotten: '0' }));
+}
+
+/** Parses a whole number from 0 to JavaScript's exact limit. Undefined if it is not one. */
+export function count(text: string | undefined): number | undefined {
+  if (text === undefined || !/^[0-9]{1,16}$/.test(text)) return undefined;
+  const value = Number(text);
+  return Number.isSafeInteger(value) ? value : undefined;
+}
+
+export function unreadableState(name: string): LeaseholdError {
+  return unreadable(
+    name,
+    `cannot be read: correct its annotation ${STATE_ANNOTATION}. Without the Lease it would begin anew, and a counter would repeat its numbers`,
+  );
+}
+
+function unreadable(name: string, why: string): LeaseholdError {
+  return new LeaseholdError('UNREADABLE_RECORD', `the state in Lease ${name} ${why}`);
+}
+
+function parseApplied(text: string): Applied | undefined {
+  const pairs = parsePairs(text);
+  const sequence = count(pairs?.get('seq'));
+  const at = count(pairs?.get('at'));
+  const from = pairs?.get('from');
+  if (sequence === undefined || at === undefined || from === undefined) return undefined;
+  return { sequence, at, from };
+}
+
+function appliedText({ sequence, at, from }: Applied): string {
+  return `seq=${String(sequence)} at=${String(at)} from=${from}`;
+}

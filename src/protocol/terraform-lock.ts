@@ -1,0 +1,67 @@
+import { unlessThrown } from '../util/errors.ts';
+import type { Lease } from './lease.ts';
+
+/** A locked state of Terraform or OpenTofu. It has no TTL: if the run dies, somebody has to unlock it. */
+export interface TerraformLock {
+  /** What `force-unlock` needs. */
+  readonly id: string;
+  readonly program: 'terraform' | 'tofu';
+  /** `user@host` of the run. */
+  readonly who: string | undefined;
+  /** Such as `apply`. */
+  readonly operation: string | undefined;
+  readonly version: string | undefined;
+  readonly workspace: string | undefined;
+  /** By the clock of the run: milliseconds since the epoch. */
+  readonly since: number | undefined;
+}
+
+const INFO_ANNOTATION = 'app.terraform.io/lock-info';
+const STATE_LABEL = 'tfstate';
+const WORKSPACE_LABEL = 'tfstateWorkspace';
+const LEASE_PREFIX = 'lock-';
+
+/** Undefined if the Lease is none of a state, or the state is not locked. */
+export function terraformLock(lease: Lease): TerraformLock | undefined {
+  const { labels = {}, annotations = {} } = lease.metadata;
+  const info = annotations[INFO_ANNOTATION];
+  const id = lease.spec?.holderIdentity;
+  if (!id || (info === undefined && labels[STATE_LABEL] !== 'true')) return undefined;
+  const told = parsed(info);
+  const text = (key: string): string | undefined => {
+    const value = told[key];
+    return typeof value === 'string' && value !== '' ? value : undefined;
+  };
+  const since = Date.parse(text('Created') ?? '');
+  return {
+    id,
+    program: programOf(lease),
+    who: text('Who'),
+    operation: text('Operation')
+      ?.replace(/^OperationType/, '')
+      .toLowerCase(),
+    version: text('Version'),
+    workspace: labels[WORKSPACE_LABEL],
+    since: Number.isNaN(since) ? undefined : since,
+  };
+}
+
+/** The name of the state, which is also that of its Secret. */
+export function stateNameOf(lease: string): string {
+  return lease.startsWith(LEASE_PREFIX) ? lease.slice(LEASE_PREFIX.length) : lease;
+}
+
+/** Both write the same labels. The API server notes which program has written the holder. */
+function programOf({ metadata }: Lease): TerraformLock['program'] {
+  const writer = metadata.managedFields?.find(({ fieldsV1 }) => {
+    const spec = fieldsV1?.['f:spec'];
+    return typeof spec === 'object' && spec !== null && 'f:holderIdentity' in spec;
+  });
+  return /tofu/i.test(writer?.manager ?? '') ? 'tofu' : 'terraform';
+}
+
+/** Empty if somebody has edited it so that it cannot be read. */
+function parsed(info: string | undefined): Readonly<Record<string, unknown>> {
+  const value = unlessThrown((): unknown => JSON.parse(info ?? ''));
+  return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : {};
+}

@@ -1,0 +1,67 @@
+import { Cron } from 'croner';
+import { textOf, invalid } from '../util/errors.ts';
+
+/** The times at which a job is due: milliseconds since the epoch, the same for all processes. */
+export interface Ticks {
+  /** The first tick after this time. Undefined if there is none. */
+  next(after: number): number | undefined;
+  /** The last tick up to this time. Undefined if there is none. */
+  latest(at: number): number | undefined;
+}
+
+export interface Timing {
+  /** Milliseconds. */
+  readonly every: number | undefined;
+  readonly cron: string | undefined;
+  /** Time zone of the cron expression: an IANA name. */
+  readonly timeZone: string | undefined;
+}
+
+export function ticksOf({ every, cron = '', timeZone = 'UTC' }: Timing): Ticks {
+  return every === undefined ? cronTicks(cron, timeZone) : intervalTicks(every);
+}
+
+/** Multiples of the interval since the epoch, so that they do not depend on a start time. */
+function intervalTicks(every: number): Ticks {
+  return {
+    next: (after) => (Math.floor(after / every) + 1) * every,
+    latest: (at) => Math.floor(at / every) * every,
+  };
+}
+
+function cronTicks(expression: string, timeZone: string): Ticks {
+  const cron = parse(expression, checkedZone(timeZone));
+  const ticks = {
+    next: (after: number) => cron.nextRun(new Date(after))?.getTime(),
+    latest: (at: number) => {
+      // The parser looks for earlier seconds only, so start from the next one.
+      const reference = (Math.floor(at / 1_000) + 1) * 1_000;
+      return cron.previousRuns(1, new Date(reference))[0]?.getTime();
+    },
+  };
+  return ticks;
+}
+
+function parse(expression: string, timeZone: string): Cron {
+  try {
+    // Without a function it only parses the expression.
+    return new Cron(expression, { timezone: timeZone, mode: '5-or-6-parts' });
+  } catch (cause) {
+    const why = textOf(cause);
+    throw invalid(
+      `cron is ${JSON.stringify(expression)} (${why}): give minute, hour, day of the month, month and day of the week, such as '0 3 * * *', or a second before these`,
+      { cause },
+    );
+  }
+}
+
+function checkedZone(timeZone: string): string {
+  try {
+    return new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions().timeZone;
+  } catch (cause) {
+    throw invalid(
+      `timeZone is ${JSON.stringify(timeZone)}: give a name of the IANA time zone database, such as 'UTC' or 'Europe/Berlin'`,
+      { cause },
+    );
+  }
+}

@@ -1,0 +1,155 @@
+import { firstAbort, reasonOf } from '../util/abort.ts';
+import { isLeaseholdError, LeaseholdError, type LeaseholdErrorCode } from '../util/errors.ts';
+import { onceEach } from '../util/once-each.ts';
+import { Claim, type Timing, type Wish } from './claim.ts';
+import { Refusal } from './refusal.ts';
+
+/** How many programs can wait and hold at a time. */
+const MOST_CLAIMS = 1_000;
+/** How many ids are remembered after their hold, so that a late request does no harm to another one. */
+const MOST_USED = 10_000;
+/** For how long a `DELETE` cancels a `POST` that arrives after it. */
+const CANCELLATION_MS = 30_000;
+
+/** One for all, as it takes time to make an error, and memory to remember its text for each id. */
+const RELEASED = new LeaseholdError(
+  'EXPIRED',
+  'the lock was released by this id: use a new id for each lock',
+);
+
+/** Why a hold is over. An error would also keep its stack and its cause: more than a kilobyte. */
+interface Ending {
+  readonly code: LeaseholdErrorCode;
+  readonly message: string;
+  /** When the id may be used again. */
+  readonly until: number;
+}
+
+/** The claims of all programs, by their ids. */
+export class Claims {
+  readonly #timing: Timing;
+  readonly #warn: (message: string) => void;
+  readonly #claims = new Map<string, Claim>();
+  /** Why the holds of these ids are over, the oldest first. */
+  readonly #used = new Map<string, Ending>();
+  /** The next one to forget. An iterator that began anew would pass thousands of deleted places each time. */
+  readonly #oldest = this.#used.keys();
+  /** Ids whose last `POST` was rejected. A `DELETE` for one of them has overtaken nothing. */
+  readonly #rejected = new Set<string>();
+  /** Its reason is why there are no more claims. */
+  readonly #closing = new AbortController();
+
+  constructor(timing: Timing, log: (message: string) => void) {
+    this.#timing = timing;
+    this.#warn = onceEach(log);
+  }
+
+  /**
+   * Resolves when the program holds the lock: by a new claim, or by the one that it has made with the same id.
+   *
+   * @param gone - aborts when the connection is lost
+   * @throws LeaseholdError as `acquire` of the library; `EXPIRED` and `LOST` if the id has served for another hold
+   */
+  async acquire(id: string, wish: Wish, holdMs: number, gone: AbortSignal): Promise<Claim> {
+    const claim = this.#claims.get(id) ?? this.#begin(id, wish);
+    if (claim.lock !== wish.lock || claim.mode !== wish.mode) throw inUse(id, claim);
+    await claim.granted(holdMs, gone);
+    return claim;
+  }
+
+  /** @throws LeaseholdError `LOST`, `EXPIRED` if the id has no claim */
+  get(id: string, lock: string): Claim {
+    const claim = this.#claims.get(id);
+    if (!claim) {
+      const unknown = `the sidecar knows no id ${id}, perhaps because it has restarted: ${lock} is not held by it`;
+      throw this.#endOf(id) ?? new LeaseholdError('LOST', unknown);
+    }
+    if (claim.lock === lock) return claim;
+    throw inUse(id, claim);
+  }
+
+  /**
+   * Ends the wait or releases the lock, if there is one.
+   *
+   * @param failure - why the work has not finished
+   */
+  async release(id: string, lock: string, failure?: Error): Promise<void> {
+    const releasing = this.#claims.has(id) && this.get(id, lock).release(RELEASED, failure);
+    // The POST, or a retry of it, may still be on its way. A script with a fixed id may instead clean up before its POST.
+    if (!this.#rejected.has(id) && !this.#endOf(id) && looksRandom(id)) {
+      this.#remember(id, RELEASED, this.#timing.clock.now() + CANCELLATION_MS);
+    }
+    await releasing;
+  }
+
+  /** Takes no new claims. Resolves when all are over and no program relies on an answer any more. */
+  async close(): Promise<void> {
+    const reason = new LeaseholdError('CLOSED', 'the sidecar ends');
+    this.#closing.abort(reason);
+    const all = [...this.#claims.values()];
+    for (const claim of all) claim.close();
+    await Promise.all(all.map(({ released }) => firstAbort(released)));
+  }
+
+  #begin(id: string, wish: Wish): Claim {
+    const end = this.#endOf(id);
+    if (end) throw end;
+    const { signal: closing } = this.#closing;
+    if (closing.aborted) throw reasonOf(closing);
+    if (this.#claims.size >= MOST_CLAIMS) {
+      const message = `${String(MOST_CLAIMS)} programs hold locks here or wait for them, which is the limit`;
+      throw new LeaseholdError('SERVER_LIMIT', message);
+    }
+    if (!looksRandom(id)) {
+      this.#warn(
+        `warning: id ${id} does not look random. Two programs that send the same id both hold the lock: use a new random id for each request to acquire`,
+      );
+    }
+    const claim = new Claim(wish, this.#timing, closing);
+    this.#claims.set(id, claim);
+    this.#rejected.delete(id);
+    claim.released.addEventListener('abort', () => {
+      this.#claims.delete(id);
+      const reason = reasonOf(claim.over);
+      if (claim.wasPromised) this.#remember(id, reason, Infinity);
+      else if (reason !== RELEASED) this.#noteRejection(id);
+    });
+    return claim;
+  }
+
+  /** Why the hold of this id is over; undefined if it had none, or that was long ago. */
+  #endOf(id: string): LeaseholdError | undefined {
+    const ending = this.#used.get(id);
+    if (!ending || this.#timing.clock.now() >= ending.until) return undefined;
+    return new LeaseholdError(ending.code, ending.message);
+  }
+
+  #noteRejection(id: string): void {
+    if (this.#rejected.size >= MOST_CLAIMS) this.#rejected.clear();
+    this.#rejected.add(id);
+  }
+
+  #remember(id: string, reason: Error, until: number): void {
+    const code = isLeaseholdError(reason) ? reason.code : 'LOST';
+    this.#used.set(id, { code, message: reason.message, until });
+    if (this.#used.size > MOST_USED) this.#used.delete(this.#oldest.next().value ?? id);
+  }
+}
+
+/**
+ * Whether the id could come from a random generator, such as `$RANDOM$RANDOM`, hex, a UUID, base32 or base64. Words and
+ * small numbers, such as `nightly` or `worker-1`, cannot.
+ */
+function looksRandom(id: string): boolean {
+  if (id.length >= 16 && /[a-z]/.test(id) && /[A-Z]/.test(id)) return true;
+  return id
+    .split(/[-_]/)
+    .some((part) => part.length >= 20 || (part.length >= 6 && /\d.*\d/.test(part)));
+}
+
+function inUse(id: string, { lock, mode }: Claim): Refusal {
+  return new Refusal(
+    409,
+    `id ${id} is in use for ${lock} (${mode}): choose a new one for each lock`,
+  );
+}

@@ -1,0 +1,166 @@
+import type { IncomingMessage, Server, ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
+import { builtins } from '../util/builtins.ts';
+import type { Clock } from '../util/clock.ts';
+import { LeaseholdError } from '../util/errors.ts';
+import { bodyOf, listen, MOST_BODY_BYTES } from '../cli-runtime/http.ts';
+import type { PodGate } from './pod-gate.ts';
+import { readRequest, type Call } from './request.ts';
+import { Refusal, refused } from './refusal.ts';
+
+/** Pools of HTTP clients reuse connections for about a minute. */
+const KEEP_ALIVE_MS = 75_000;
+/** For answers that are on their way when the sidecar ends. */
+const LAST_ANSWERS_MS = 1_000;
+/** Each program may have one that holds or waits, and one that waits for news. */
+const MOST_REQUESTS = 2_500;
+
+export interface Answer {
+  readonly status: number;
+  /** For programs that do not ask for text; undefined if there is only text. */
+  readonly json?: unknown;
+  readonly text: string;
+  readonly headers?: Readonly<Record<string, string>>;
+}
+
+/** What is known of a request besides its parameters. */
+export interface Request {
+  /** By the clock of the sidecar. */
+  readonly arrivedAt: number;
+  /** Aborts when the connection is lost. */
+  readonly gone: AbortSignal;
+}
+
+export type Handler = (call: Call, request: Request) => Answer | Promise<Answer>;
+
+/** Serves programs of this machine over HTTP. */
+export class HttpServer {
+  readonly #handle: Handler;
+  readonly #gate: PodGate;
+  readonly #clock: Clock;
+  readonly #servers: Server[] = [];
+  /** How many requests have no answer yet. */
+  #answering = 0;
+
+  constructor(handle: Handler, gate: PodGate, clock: Clock) {
+    this.#gate = gate;
+    this.#handle = handle;
+    this.#clock = clock;
+  }
+
+  /**
+   * @param port - 0 for any free port
+   * @returns the port
+   * @throws the error of `listen`
+   */
+  async listen(port: number): Promise<number> {
+    const chosen = await this.#listen('127.0.0.1', port);
+    try {
+      await this.#listen('::1', chosen);
+    } catch (error) {
+      // The machine has no IPv6.
+      const { code = '' } = error as NodeJS.ErrnoException;
+      if (!['EADDRNOTAVAIL', 'EAFNOSUPPORT'].includes(code)) throw error;
+    }
+    return chosen;
+  }
+
+  /** Resolves when all requests are answered. */
+  async close(): Promise<void> {
+    await Promise.all(
+      this.#servers.map(async (server) => {
+        const closed = new Promise((resolve) => server.close(resolve));
+        server.closeIdleConnections();
+        const stopWaiting = this.#clock.schedule(LAST_ANSWERS_MS, () =>
+          server.closeAllConnections(),
+        );
+        await closed;
+        stopWaiting();
+      }),
+    );
+  }
+
+  async #listen(host: string, port: number): Promise<number> {
+    const server = builtins.http.createServer(
+      { keepAliveTimeout: KEEP_ALIVE_MS },
+      (request, response) => void this.#respond(request, response),
+    );
+    server.on('clientError', refuseUnreadable);
+    const chosen = await listen(server, port, host);
+    this.#servers.push(server);
+    return chosen;
+  }
+
+  async #respond(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const arrivedAt = this.#clock.now();
+    const gone = new AbortController();
+    response.once('close', () => {
+      if (!response.writableFinished) gone.abort();
+    });
+    this.#answering += 1;
+    const answer = await this.#answer(request, { arrivedAt, gone: gone.signal });
+    this.#answering -= 1;
+    const isText = answer.json === undefined || request.headers.accept?.includes('text/plain');
+    const body = isText ? answer.text : `${JSON.stringify(answer.json)}\n`;
+    response.writeHead(answer.status, {
+      'content-type': isText ? 'text/plain; charset=utf-8' : 'application/json',
+      'content-length': Buffer.byteLength(body),
+      'cache-control': 'no-store',
+      ...this.#gate.headers,
+      ...answer.headers,
+    });
+    // Node leaves out the body if the method is HEAD.
+    response.end(body);
+  }
+
+  /** Never rejects. */
+  async #answer(request: IncomingMessage, known: Request): Promise<Answer> {
+    const { method = '', headers } = request;
+    try {
+      refuseBrowsers(headers);
+      const url = this.#gate.admit(request);
+      if (this.#answering > MOST_REQUESTS) {
+        throw new LeaseholdError('SERVER_LIMIT', 'too many requests wait for their answers');
+      }
+      return await this.#handle(readRequest(method, url, await textIn(request)), known);
+    } catch (error) {
+      const { code, message, ...head } = refused(error);
+      return { ...head, json: { code, message }, text: `${code}: ${message}\n` };
+    }
+  }
+}
+
+/** A web page could otherwise use the locks of everybody who opens it, also by a name that leads to this machine. */
+function refuseBrowsers({
+  host = '',
+  origin,
+  'sec-fetch-site': site = 'none',
+}: IncomingMessage['headers']): void {
+  if (!/^(localhost|127\.0\.0\.1|\[::1\])(:\d+)?$/i.test(host)) {
+    throw new Refusal(
+      403,
+      `the sidecar serves only this machine: ask localhost or 127.0.0.1, not ${host}`,
+    );
+  }
+  if (origin === undefined && site === 'none') return;
+  throw new Refusal(403, 'web pages have no access to the sidecar: ask it from a program');
+}
+
+async function textIn(request: IncomingMessage): Promise<string> {
+  const { 'content-length': length = '0', 'transfer-encoding': encoding } = request.headers;
+  if (Number(length) === 0 && encoding === undefined) return '';
+  const text = await bodyOf(request);
+  if (text !== undefined) return text;
+  throw new Refusal(413, `the body is longer than ${String(MOST_BODY_BYTES)} bytes`);
+}
+
+/** Node has found no request that it could pass on. */
+function refuseUnreadable({ code }: NodeJS.ErrnoException, socket: Socket): void {
+  if (!socket.writable) return;
+  const isTooLong = code === 'HPE_HEADER_OVERFLOW';
+  const message = isTooLong ? 'path and headers are too long' : 'this is no HTTP request';
+  const status = isTooLong ? '431 Request Header Fields Too Large' : '400 Bad Request';
+  const body = `${JSON.stringify({ code: 'INVALID_ARGUMENT', message })}\n`;
+  const head = `content-type: application/json\r\ncontent-length: ${String(body.length)}\r\nconnection: close`;
+  socket.end(`HTTP/1.1 ${status}\r\n${head}\r\n\r\n${body}`);
+}

@@ -1,0 +1,121 @@
+import { linked, reasonOf, untilOver } from '../util/abort.ts';
+import { isLeaseholdError, LeaseholdError, textOf } from '../util/errors.ts';
+import type { Leasehold, OnceOptions, ScheduledJob, Status } from '../index.ts';
+import { LiveRun } from '../primitives/schedule/live-run.ts';
+import type { Grant, Wish } from './claim.ts';
+
+/** The library retries without a limit while the API server cannot be reached. */
+const START_TIMEOUT_MS = 20_000;
+const MAX_CACHED_JOBS = 100;
+
+/** Parameters of `startRun`. */
+export interface RunRequest extends Pick<
+  OnceOptions,
+  'every' | 'cron' | 'timeZone' | 'atMost' | 'atLeast' | 'retries'
+> {
+  readonly name: string;
+}
+
+export function jobOf(name: string): string {
+  return `job ${name}`;
+}
+
+/** Lets programs run the ticks of scheduled jobs. */
+export class Jobs {
+  readonly #leasehold: Leasehold;
+  readonly #log: (message: string) => void;
+  /** A job remembers the API server's clock, and for how long it has seen a run that does not end. */
+  readonly #cache = new Map<string, ScheduledJob>();
+
+  constructor(leasehold: Leasehold, log: (message: string) => void) {
+    this.#leasehold = leasehold;
+    this.#log = log;
+  }
+
+  status(name: string): Promise<Status> {
+    // The status does not depend on the options, and stores nothing.
+    return this.#leasehold.job(name, { every: '1h', atMost: '1h' }).status();
+  }
+
+  /** @throws LeaseholdError `INVALID_ARGUMENT` */
+  wish(request: RunRequest): Wish {
+    const job = this.#job(request);
+    return {
+      lock: jobOf(request.name),
+      mode: 'run',
+      acquire: (signal) => this.#start(job, signal),
+    };
+  }
+
+  #job({ name, every, cron, timeZone, atMost, atLeast, retries }: RunRequest): ScheduledJob {
+    // `tryRun` does not use the backoff, but the default would be invalid for a short job.
+    const options = { every, cron, timeZone, atMost, atLeast, retries, backoff: 0 } as OnceOptions;
+    const key = JSON.stringify([name, options]);
+    const job = this.#cache.get(key) ?? this.#leasehold.job(name, options);
+    this.#cache.delete(key);
+    this.#cache.set(key, job);
+    const [oldest = key] = this.#cache.keys();
+    if (this.#cache.size > MAX_CACHED_JOBS) this.#cache.delete(oldest);
+    return job;
+  }
+
+  /** Calls `tryRun` with work that lasts until the grant is released. */
+  async #start(job: ScheduledJob, signal: AbortSignal): Promise<Grant> {
+    const timeout = new AbortController();
+    const cancelTimeout = this.#leasehold.clock.schedule(START_TIMEOUT_MS, () => {
+      const message = `the sidecar could not find out within ${String(START_TIMEOUT_MS)} ms whether job ${job.name} is due: the API server may be unreachable`;
+      timeout.abort(new LeaseholdError('API_UNREACHABLE', message));
+    });
+    const starting = linked([signal, timeout.signal]);
+    const stopWaiting = (): void => {
+      cancelTimeout();
+      starting.unlink();
+    };
+    const started = Promise.withResolvers<LiveRun>();
+    const work = Promise.withResolvers<undefined>();
+    const running = job.tryRun(
+      (run) => {
+        // The public interface has no `validFor`.
+        if (!(run instanceof LiveRun)) throw new TypeError('tryRun has passed an unknown run');
+        // From here on, only the release ends the run.
+        stopWaiting();
+        started.resolve(run);
+        return work.promise;
+      },
+      { signal: starting.signal },
+    );
+    const skipped = `job ${job.name} is not due: its latest tick has run, a run is not over, atLeast has not passed, or it is paused`;
+    running.then(() => started.reject(new LeaseholdError('TIMEOUT', skipped)), started.reject);
+    const run = await untilOver(started.promise, starting.signal).finally(stopWaiting);
+    const ended = running.then(
+      () => undefined,
+      (error: unknown) => this.#log(`the run of job ${job.name} has failed: ${textOf(error)}`),
+    );
+    return grantOf(run, (failure) => {
+      if (failure) work.reject(failure);
+      else work.resolve(undefined);
+      return ended;
+    });
+  }
+}
+
+function grantOf(run: LiveRun, release: Grant['release']): Grant {
+  const stop = new AbortController();
+  run.signal.addEventListener('abort', () => {
+    const reason = reasonOf(run.signal);
+    // To a program, `TIMEOUT` means that somebody else holds what it wants.
+    const isTooLong = isLeaseholdError(reason, 'TIMEOUT');
+    stop.abort(isTooLong ? new LeaseholdError('EXPIRED', reason.message) : reason);
+  });
+  return {
+    fence: run.fence,
+    run: { tick: run.tick.toISOString(), tryNumber: run.tryNumber },
+    get validFor() {
+      return run.validFor;
+    },
+    signal: stop.signal,
+    // Nobody can ask a run to end.
+    releaseRequested: new AbortController().signal,
+    release,
+  };
+}

@@ -1,0 +1,200 @@
+import type { IncomingMessage } from 'node:http';
+import { processNameOf } from '../client/identity.ts';
+import { systemClock } from '../kube/system-clock.ts';
+import { firstAbort } from '../util/abort.ts';
+import { builtins } from '../util/builtins.ts';
+import { pause, type Clock } from '../util/clock.ts';
+import { invalid } from '../util/errors.ts';
+import type { ElectionSettings } from '../primitives/election/options.ts';
+import { MARGIN } from '../protocol/validity.ts';
+import type { Election, Leadership } from '../index.ts';
+import { listen } from '../cli-runtime/http.ts';
+import type { PodGate } from './pod-gate.ts';
+import { refused } from './refusal.ts';
+import { say } from '../cli-runtime/stderr.ts';
+
+const OBSERVE_AGAIN_MS = 5_000;
+
+export interface HttpAddress {
+  readonly port: number;
+  /** All addresses of the machine if undefined. */
+  readonly host: string | undefined;
+}
+
+/**
+ * Reads an address as `--http` takes it: `:4040`, `127.0.0.1:4040`, `[::1]:4040`, `localhost:4040` or `4040`.
+ *
+ * @throws LeaseholdError `INVALID_ARGUMENT`
+ */
+export function httpAddress(text: string): HttpAddress {
+  const match = /^(?:(?:\[([\da-f:.]+)\]|([\w.-]*)):)?(\d{1,5})$/i.exec(text);
+  const port = Number(match?.[3]);
+  if (!match || port > 65_535) {
+    throw invalid(`--http must be an address such as :4040, 127.0.0.1:4040 or 4040, not ${text}`);
+  }
+  const host = match[1] ?? match[2];
+  // Node would choose the address of IPv6, which programs that ask 127.0.0.1 do not reach.
+  return { port, host: host === 'localhost' ? '127.0.0.1' : host || undefined };
+}
+
+/**
+ * The name of the leader that other programs are told. It is the name of this process only while this process leads,
+ * as programs compare it with their own host name. So another leader in the same Pod or on the same host, such as this
+ * container before its restart, has its full identity.
+ *
+ * @param own - the identity of this candidate
+ * @param seen - the identity in the Lease
+ * @returns an empty string if nobody leads, or nobody knows
+ */
+export function leaderName(own: string, leads: boolean, seen: string | undefined): string {
+  const ownName = processNameOf(own);
+  if (leads) return ownName;
+  if (seen === undefined || seen === own) return '';
+  return [processNameOf(seen), seen].find((name) => name !== ownName) ?? '';
+}
+
+/** The durations of an election, in milliseconds. */
+export type ElectionTimes = Pick<
+  ElectionSettings,
+  'leaseDuration' | 'renewDeadline' | 'retryPeriod'
+>;
+
+/**
+ * How many milliseconds before the renew deadline a leader stops saying that it leads. A response at the deadline would
+ * count until the very moment at which others take over, and leave nothing for different clock rates. The margin is that
+ * of locks, unless that would leave a healthy leader too little time to renew.
+ */
+export function clockMargin({ leaseDuration, renewDeadline, retryPeriod }: ElectionTimes): number {
+  return Math.min(leaseDuration * MARGIN, (renewDeadline - retryPeriod) / 2);
+}
+
+interface Answer {
+  readonly status: number;
+  readonly type: 'application/json' | 'text/plain';
+  readonly body: string;
+}
+
+/** Tells other programs over HTTP who leads an election. See `leasehold elect --help`. */
+export class LeaderServer {
+  /** For how long a program relies on the answer that this process leads. */
+  readonly #answerCounts: number;
+  readonly #clockMargin: number;
+  readonly #clock: Clock;
+  readonly #tell: (message: string) => void;
+  #election: Election | undefined;
+  /** The identity in the Lease. */
+  #seen: string | undefined;
+  /** When a program was last told that this process leads. */
+  #toldAt = Number.NEGATIVE_INFINITY;
+  /** The term that is about to be resigned. */
+  #draining: Leadership | undefined;
+
+  constructor(times: ElectionTimes, { clock = systemClock(), tell = say } = {}) {
+    this.#answerCounts = times.leaseDuration - times.renewDeadline;
+    this.#clockMargin = clockMargin(times);
+    this.#clock = clock;
+    this.#tell = tell;
+  }
+
+  /**
+   * Serves until the process ends.
+   *
+   * @returns the port
+   * @throws the error of `listen`
+   */
+  async listen({ port, host }: HttpAddress, gate: PodGate): Promise<number> {
+    const server = builtins.http.createServer((request, response) => {
+      const { status, type, body } = this.#respond(request, gate);
+      response.writeHead(status, {
+        'content-type': type,
+        'content-length': Buffer.byteLength(body),
+        'cache-control': 'no-store',
+        ...gate.headers,
+        ...(status === 405 ? { allow: 'GET, HEAD' } : {}),
+      });
+      // Node leaves out the body if the method is HEAD.
+      response.end(body);
+    });
+    return await listen(server, port, host);
+  }
+
+  /**
+   * Follows who leads, until the client closes or `signal` aborts. If that is refused for good, the election itself
+   * fails, too.
+   */
+  async follow(election: Election, signal?: AbortSignal): Promise<void> {
+    this.#election = election;
+    for (;;) {
+      try {
+        for await (const leader of election.observe(signal && { signal })) {
+          this.#seen = leader?.identity;
+          this.#tell(leader ? `${leader.identity} leads` : 'nobody leads');
+        }
+        return;
+      } catch {
+        this.#seen = undefined;
+        await pause(this.#clock, OBSERVE_AGAIN_MS, signal);
+      }
+    }
+  }
+
+  /**
+   * The work of a term in which other programs lead: ends when none of them relies on an answer any more. The term is
+   * renewed until then.
+   */
+  readonly lead = async (term: Leadership): Promise<void> => {
+    await firstAbort(term.signal);
+    await this.drain(term);
+  };
+
+  /** Stops saying that this term leads. Resolves when no program relies on an earlier response. */
+  async drain(term: Leadership): Promise<void> {
+    this.#draining = term;
+    const left = this.#toldAt + this.#answerCounts - this.#clock.now();
+    if (left <= 0 || !term.valid) return;
+    const seconds = (left / 1_000).toFixed(1);
+    this.#tell(`resigns in ${seconds} s, as a program was told that this process leads`);
+    await pause(this.#clock, left);
+  }
+
+  answer(method: string, url: string): Answer {
+    const text = (status: number, body: string): Answer => ({ status, type: 'text/plain', body });
+    if (method !== 'GET' && method !== 'HEAD') return text(405, 'use GET\n');
+    switch (url.split('?')[0]) {
+      case '/':
+        return {
+          status: 200,
+          type: 'application/json',
+          body: JSON.stringify({ name: this.#name() }),
+        };
+      case '/leader':
+        return this.#leads() ? text(200, 'leads\n') : text(503, 'does not lead\n');
+      case '/healthz':
+        return text(200, 'ok\n');
+      default:
+        return text(404, 'see /, /leader and /healthz\n');
+    }
+  }
+
+  #respond(request: IncomingMessage, gate: PodGate): Answer {
+    try {
+      return this.answer(request.method ?? '', gate.admit(request));
+    } catch (error) {
+      const { status, code, message } = refused(error);
+      return { status, type: 'text/plain', body: `${code}: ${message}\n` };
+    }
+  }
+
+  #name(): string {
+    return this.#election ? leaderName(this.#election.identity, this.#leads(), this.#seen) : '';
+  }
+
+  /** Whether this process leads, by its own clock, and was not asked to stop. The program that asks is told so. */
+  #leads(): boolean {
+    const term = this.#election?.leadership;
+    if (!term || term === this.#draining || term.signal.aborted) return false;
+    if (term.validFor < this.#clockMargin) return false;
+    this.#toldAt = this.#clock.now();
+    return true;
+  }
+}

@@ -1,0 +1,162 @@
+import { linked, unlessAborted, untilOver } from '../util/abort.ts';
+import type { Clock } from '../util/clock.ts';
+import { asError, LeaseholdError } from '../util/errors.ts';
+import type { Election, Leadership, Leasehold } from '../index.ts';
+import { LeaderServer } from './leader-server.ts';
+import { untilOtherLeads, type Elections } from './elections.ts';
+import type { Answer } from './http-server.ts';
+import { Refusal } from './refusal.ts';
+
+/** The defaults of the library. */
+const ELECTION_TIMES = { leaseDuration: 15_000, renewDeadline: 10_000, retryPeriod: 2_000 };
+/** A program that has not asked for so long has perhaps died. */
+const UNASKED_MS = 30_000;
+/**
+ * The same while the Pod leads, no program knows it, and none has polled a second time. If such terms lasted, Pods that
+ * poll rarely would pass the lead around between their requests, and none of them would ever be told that it leads.
+ */
+const UNREPORTED_TERM_MS = 2_000;
+const MOST_ELECTIONS = 100;
+
+/** The candidacy of this Pod in one election. It ends when programs stop polling. */
+class Candidacy {
+  /** Resolves when this Pod has left the election. */
+  readonly ended: Promise<void>;
+  /** The error of `run` of the election. */
+  failure: Error | undefined;
+  readonly #server: LeaderServer;
+  readonly #clock: Clock;
+  readonly #leaving = new AbortController();
+  /** Aborts when the first campaign has been won, or the candidacy ends. */
+  readonly #decided = new AbortController();
+  /** Undefined once the outcome of the first campaign is known. */
+  #outcome: Promise<unknown> | undefined;
+  #pendingRequests = 0;
+  #firstRequestAt: number | undefined;
+  #lastRequestAt = 0;
+  #isTermUnreported = false;
+  #cancelLeave: () => void = () => undefined;
+
+  constructor(election: Election, clock: Clock, log: (message: string) => void) {
+    this.#clock = clock;
+    this.#server = new LeaderServer(ELECTION_TIMES, { clock, tell: log });
+    const { signal } = this.#leaving;
+    void this.#server.follow(election, signal);
+    this.ended = election
+      .run((term) => this.#lead(term), { signal })
+      .catch((error: unknown) => {
+        if (!signal.aborted) this.failure = asError(error);
+      })
+      .finally(() => this.leave());
+    const decided = linked([this.#decided.signal, signal]).signal;
+    const otherLeads = untilOtherLeads(election, clock, decided);
+    this.#outcome = unlessAborted(otherLeads, decided).finally(() => (this.#outcome = undefined));
+    // All requests may have been given up by the time that it rejects.
+    this.#outcome.catch(() => undefined);
+  }
+
+  get isLeaving(): boolean {
+    return this.#leaving.signal.aborted;
+  }
+
+  /** @throws LeaseholdError if the outcome cannot be read; the reason of `gone` */
+  async respond(gone: AbortSignal): Promise<Answer> {
+    this.#pendingRequests += 1;
+    this.#cancelLeave();
+    try {
+      if (this.#outcome) await untilOver(this.#outcome, gone);
+      const { status, body: text } = this.#server.answer('GET', '/leader');
+      if (status === 200) this.#isTermUnreported = false;
+      return { status, json: JSON.parse(this.#server.answer('GET', '/').body) as unknown, text };
+    } finally {
+      this.#pendingRequests -= 1;
+      this.#lastRequestAt = this.#clock.now();
+      this.#firstRequestAt ??= this.#lastRequestAt;
+      this.#scheduleLeave();
+    }
+  }
+
+  leave(): void {
+    this.#cancelLeave();
+    this.#leaving.abort();
+  }
+
+  #lead(term: Leadership): Promise<void> {
+    this.#isTermUnreported = true;
+    this.#decided.abort();
+    this.#scheduleLeave();
+    return this.#server.lead(term);
+  }
+
+  #scheduleLeave(): void {
+    this.#cancelLeave();
+    if (this.#pendingRequests > 0 || this.isLeaving) return;
+    // Requests in one burst do not show that the program polls often enough to learn of the term.
+    const isPolled = this.#lastRequestAt - (this.#firstRequestAt ?? Infinity) > UNREPORTED_TERM_MS;
+    const idleMs = this.#isTermUnreported && !isPolled ? UNREPORTED_TERM_MS : UNASKED_MS;
+    const delay = Math.max(0, this.#lastRequestAt + idleMs - this.#clock.now());
+    this.#cancelLeave = this.#clock.schedule(delay, () => this.leave());
+  }
+}
+
+/** Takes part in elections for as long as programs ask who leads. */
+export class Leaders {
+  readonly #leasehold: Leasehold;
+  readonly #elections: Elections;
+  readonly #log: (message: string) => void;
+  readonly #candidacies = new Map<string, Candidacy>();
+  #isClosing = false;
+
+  constructor(leasehold: Leasehold, elections: Elections, log: (message: string) => void) {
+    this.#leasehold = leasehold;
+    this.#elections = elections;
+    this.#log = log;
+  }
+
+  /**
+   * Responds whether this Pod leads. A new candidacy first waits for the outcome of its campaign.
+   *
+   * @param gone - aborts when the connection is lost
+   * @throws LeaseholdError as `run` of an election, in answer to the first request after it
+   */
+  async respond(name: string, gone: AbortSignal): Promise<Answer> {
+    const previous = this.#candidacies.get(name);
+    if (previous?.isLeaving && !this.#isClosing) await untilOver(previous.ended, gone);
+    const candidacy = this.#candidacies.get(name) ?? this.#stand(name);
+    const answer = await candidacy.respond(gone);
+    if (candidacy.failure === undefined) return answer;
+    if (this.#candidacies.get(name) === candidacy) this.#candidacies.delete(name);
+    throw candidacy.failure;
+  }
+
+  /** Leaves all elections. Resolves when no program relies on an answer any more. */
+  async close(): Promise<void> {
+    this.#isClosing = true;
+    const all = [...this.#candidacies.values()];
+    for (const candidacy of all) candidacy.leave();
+    await Promise.all(all.map(({ ended }) => ended));
+  }
+
+  #stand(name: string): Candidacy {
+    if (this.#isClosing) throw new LeaseholdError('CLOSED', 'the sidecar ends');
+    // A failure stays until a program asks again, which may never happen.
+    const standing = [...this.#candidacies.values()].filter(({ failure }) => !failure);
+    if (standing.length >= MOST_ELECTIONS) {
+      const message = `the sidecar takes part in ${String(MOST_ELECTIONS)} elections, which is the limit`;
+      throw new LeaseholdError('SERVER_LIMIT', message);
+    }
+    const election = this.#leasehold.election(name);
+    if (!this.#elections.tryTurn(election.name)) {
+      const message = `a program of this Pod uses /elections for ${name}: use either /elections or /leader`;
+      throw new Refusal(409, message);
+    }
+    const log = (text: string): void => this.#log(`election ${name}: ${text}`);
+    const candidacy = new Candidacy(election, this.#leasehold.clock, log);
+    this.#candidacies.set(name, candidacy);
+    void candidacy.ended.then(() => {
+      if (!candidacy.failure) this.#candidacies.delete(name);
+      this.#elections.endTurn(election.name);
+    });
+    return candidacy;
+  }
+}

@@ -1,0 +1,122 @@
+import { atMostOf, milliseconds, type Duration } from '../util/duration.ts';
+import { LeaseholdError, invalid } from '../util/errors.ts';
+import { lockDelaySeconds } from '../protocol/lock-delay.ts';
+import type { Held, Leasehold, Lock, Metadata, Semaphore } from '../index.ts';
+import { heldAtMost } from '../primitives/lock/held.ts';
+import { JobClock } from '../primitives/schedule/job-clock.ts';
+import type { Wish } from './claim.ts';
+
+/** How long the write of `atLeast` is retried. */
+const STORE_TIMEOUT_MS = 10_000;
+
+export interface LockAddress {
+  readonly name: string;
+  /** Undefined for locks in Leases. */
+  readonly service?: string;
+}
+
+/** Parameters of `acquire`. */
+export interface LockRequest extends LockAddress {
+  readonly wait: Duration;
+  readonly metadata?: Metadata;
+  readonly mode?: 'read' | 'write';
+  readonly permits?: number;
+  readonly atMost?: Duration;
+  readonly atLeast?: Duration;
+  readonly lockDelay?: Duration;
+}
+
+/** For people, and to compare: the name of a lock can be any text, but that of a service has no spaces. */
+export function lockOf({ name, service }: LockAddress): string {
+  return service === undefined ? `lock ${name}` : `served lock ${name} of ${service}`;
+}
+
+/** Acquires locks, read-write locks and permits for programs. */
+export class Locks {
+  readonly #leasehold: Leasehold;
+  readonly #wallClock: JobClock;
+
+  constructor(leasehold: Leasehold) {
+    this.#leasehold = leasehold;
+    this.#wallClock = new JobClock(leasehold.clock);
+  }
+
+  lock(address: LockAddress): Lock {
+    return this.#backend(address).lock(address.name);
+  }
+
+  /** @throws LeaseholdError `INVALID_ARGUMENT` */
+  wish(request: LockRequest): Wish {
+    const { name, mode, permits, metadata } = request;
+    const timeout = milliseconds(request.wait, 'wait');
+    const atMost = atMostOf(request.atMost);
+    const atLeast = atLeastOf(request, timeout, atMost);
+    const lockDelay = (lockDelaySeconds(request.lockDelay) ?? 0) * 1_000;
+    if (mode && permits !== undefined) throw invalid('give mode or permits, not both');
+    const backend = this.#backend(request);
+    const lock: Lock | Semaphore =
+      permits === undefined
+        ? backend.readWriteLock(name, { lockDelay })[mode ?? 'write']
+        : backend.semaphore(name, { permits, lockDelay });
+    const acquire = async (signal: AbortSignal): Promise<Held> => {
+      const options = { signal, ...(metadata && { metadata }) };
+      const held = await (timeout > 0
+        ? lock.acquire({ ...options, timeout })
+        : lock.tryAcquire(options));
+      if (!held) throw new LeaseholdError('TIMEOUT', `somebody else holds ${lockOf(request)}`);
+      try {
+        if (atLeast !== undefined) await this.#reserve(request, atLeast, signal);
+      } catch (error) {
+        await held.release();
+        throw error;
+      }
+      // Only now, so that the requests of `atLeast` do not use up the program's time.
+      return heldAtMost(held, atMost);
+    };
+    const asked = permits === undefined ? (mode ?? 'write') : `${String(permits)} permits`;
+    return { lock: lockOf(request), mode: asked, lockDelayMs: lockDelay, acquire };
+  }
+
+  /**
+   * Checks that the `atLeast` of the last holder has passed, and stores the end of this one. The caller holds the lock.
+   * The end is in a counter, in milliseconds since the epoch, because a lock would not outlive its Pod.
+   *
+   * @throws LeaseholdError `TIMEOUT` if it has not passed
+   */
+  async #reserve(address: LockAddress, atLeast: number, signal: AbortSignal): Promise<void> {
+    const { name, service } = address;
+    const prefix = service === undefined ? 'at-least-of-' : `at-least-on-${service}/`;
+    const counter = this.#leasehold.counter(prefix + name);
+    const sentAt = this.#leasehold.clock.now();
+    const status = await counter.status({ signal });
+    const reservedUntil = Number(status.state);
+    if (reservedUntil === 0 && atLeast === 0) return;
+    // Only the status of a Lease that exists has the time of the API server.
+    const { serverTime } =
+      reservedUntil === 0 ? await this.lock(address).status({ signal }) : status;
+    this.#wallClock.learn(Date.parse(serverTime), sentAt);
+    const now = this.#wallClock.now();
+    if (now >= reservedUntil) {
+      if (atLeast === 0) return;
+      const options = { signal, timeout: STORE_TIMEOUT_MS };
+      if (await counter.compareAndSet(reservedUntil, Math.ceil(now + atLeast), options)) return;
+    }
+    const message = `the atLeast of the last holder of ${lockOf(address)} has not passed`;
+    throw new LeaseholdError('TIMEOUT', message);
+  }
+
+  #backend({ service }: LockAddress): Pick<Leasehold, 'lock' | 'readWriteLock' | 'semaphore'> {
+    return service === undefined ? this.#leasehold : this.#leasehold.server(service);
+  }
+}
+
+function atLeastOf(request: LockRequest, wait: number, atMost = Infinity): number | undefined {
+  if (request.atLeast === undefined) return undefined;
+  const atLeast = milliseconds(request.atLeast, 'atLeast');
+  if (wait > 0) throw invalid('atLeast needs wait=0');
+  if (request.mode === 'read' || request.permits !== undefined) {
+    throw invalid('atLeast is for a lock with one holder: leave out mode=read and permits');
+  }
+  if (atLeast > atMost) throw invalid('atLeast must not be longer than atMost');
+  return atLeast;
+}

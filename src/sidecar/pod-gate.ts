@@ -1,0 +1,143 @@
+import type { IncomingMessage } from 'node:http';
+import { readMounts } from '../client/identity.ts';
+import { LeaseholdError } from '../util/errors.ts';
+import { systemClock } from '../kube/system-clock.ts';
+import { POD_UID_HEADER, requestLocally } from '../cli-runtime/http.ts';
+import { Refusal } from './refusal.ts';
+import { say } from '../cli-runtime/stderr.ts';
+
+const POD_PREFIX = /^\/pods\/([^/?]*)\/?(.*)$/s;
+const CONFLICT_PATH = '/port-conflicts';
+/** A sidecar that cannot listen reports that at each start, and the kubelet restarts it after 5 minutes at most. */
+const CONFLICT_MS = 6 * 60_000;
+const REPORT_TIMEOUT_MS = 5_000;
+const ADVICE = 'set LEASEHOLD_URL to http://127.0.0.1:PORT/pods/UID, with the UID of your Pod';
+const PORT_ADVICE = 'with hostNetwork, give each Pod of a node its own port';
+
+/**
+ * Keeps the programs of other Pods away from a sidecar. Pods with `hostNetwork` share localhost, so such a program could
+ * otherwise lock in the wrong namespace, or be told that its Pod leads.
+ *
+ * A program names its Pod by the prefix `/pods/UID`. Requests without it are rejected if the sidecar knows that it shares
+ * localhost: from its Pod's IP address, or because another sidecar has reported that it wanted the same port.
+ */
+export class PodGate {
+  /** For every response. */
+  readonly headers: Readonly<Record<string, string>>;
+  readonly #env: NodeJS.ProcessEnv;
+  readonly #uid: string | undefined;
+  readonly #isHostNetwork: boolean;
+  readonly #scope: string;
+  readonly #now: () => number;
+  readonly #log: (message: string) => void;
+  /** Until when programs of another Pod may be sending requests to this port. */
+  #otherPodUntil = -Infinity;
+  /** The same for programs whose locks are in another scope. */
+  #otherScopeUntil = -Infinity;
+
+  /**
+   * @param scope - what this process serves, such as `namespace billing`
+   * @throws LeaseholdError `CONFIGURATION`
+   */
+  constructor(env: NodeJS.ProcessEnv, scope: string, { clock = systemClock(), log = say } = {}) {
+    const { LEASEHOLD_POD_UID: uid = '', LEASEHOLD_POD_IP: podIp = '' } = env;
+    this.#isHostNetwork = podIp !== '' && podIp === env.LEASEHOLD_HOST_IP;
+    if ((uid !== '' || this.#isHostNetwork) && !/^[\w.-]+$/.test(uid)) {
+      const message = `LEASEHOLD_POD_UID is ${JSON.stringify(uid)}: set it to the Pod's metadata.uid`;
+      throw new LeaseholdError('CONFIGURATION', message);
+    }
+    this.headers = uid === '' ? {} : { [POD_UID_HEADER]: uid };
+    this.#env = env;
+    this.#uid = uid || undefined;
+    this.#scope = scope;
+    this.#now = () => clock.now();
+    this.#log = log;
+  }
+
+  /**
+   * Returns the path and query of a request that may be served, without the prefix.
+   *
+   * @throws Refusal 421 if the request is, or may be, meant for another sidecar
+   */
+  admit(request: IncomingMessage): string {
+    const { method, url = '' } = request;
+    const [, uid, rest = ''] = POD_PREFIX.exec(url) ?? [];
+    if (uid !== undefined) {
+      if (uid === this.#uid) return `/${rest}`;
+      const owner = this.#uid ? `belongs to Pod ${this.#uid}` : 'has no LEASEHOLD_POD_UID';
+      throw new Refusal(
+        421,
+        `the request is for Pod ${uid}, but the sidecar at this port ${owner}: ${PORT_ADVICE}`,
+      );
+    }
+    const [path = ''] = url.split('?', 1);
+    if (method === 'POST' && path === CONFLICT_PATH) this.#noteConflict(request);
+    if (this.#isHostNetwork) {
+      if (path === '/healthz') return url;
+      throw new Refusal(
+        421,
+        `this sidecar uses hostNetwork, so a request has to name its Pod: ${ADVICE}`,
+      );
+    }
+    const now = this.#now();
+    if (now >= this.#otherPodUntil) return url;
+    // A lock of the same namespace is the same lock at any sidecar, but only one Pod leads. Renewals and releases name
+    // an id that this sidecar has granted.
+    const isForThisPod = /^\/($|healthz$|leader($|\/))/.test(path);
+    if (!isForThisPod && !(method === 'POST' && now < this.#otherScopeUntil)) return url;
+    // A probe that only calls `fetch` passes on every status.
+    if (path === '/healthz') request.socket.destroy();
+    throw new Refusal(
+      421,
+      `another sidecar has tried to listen at this port, so this request may be meant for that one: ${PORT_ADVICE}, or ${ADVICE}`,
+    );
+  }
+
+  /** Passes on the result of `listen`. If the port is taken, first reports that to the listener, which may be a sidecar. */
+  async reportingConflict<T>(
+    { host = '127.0.0.1', port }: { readonly host?: string | undefined; readonly port: number },
+    listening: Promise<T>,
+  ): Promise<T> {
+    try {
+      return await listening;
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === 'EADDRINUSE') {
+        const query = new URLSearchParams({ pod: this.#pod(), scope: this.#scope });
+        const path = `${CONFLICT_PATH}?${query.toString()}`;
+        const report = requestLocally({ host, port, method: 'POST', path }, REPORT_TIMEOUT_MS);
+        // Any other program may have the port.
+        await report.catch(() => undefined);
+      }
+      throw error;
+    }
+  }
+
+  /** @throws Refusal always: 409 after a report, as the port stays taken */
+  #noteConflict({ url = '', headers, socket }: IncomingMessage): never {
+    // `elect --http` may listen at all addresses.
+    const { remoteAddress = '', localAddress } = socket;
+    const isLocal = remoteAddress === localAddress || /^(::ffff:)?127\./.test(remoteAddress);
+    if (!isLocal || headers.origin !== undefined) {
+      throw new Refusal(403, 'only a sidecar on this machine can report a port conflict');
+    }
+    const query = new URLSearchParams(url.slice(CONFLICT_PATH.length));
+    const [pod, scope] = [query.get('pod') ?? '', query.get('scope') ?? ''];
+    if (pod !== this.#pod() || scope !== this.#scope) {
+      this.#otherPodUntil = this.#now() + CONFLICT_MS;
+      if (scope !== this.#scope) this.#otherScopeUntil = this.#otherPodUntil;
+      this.#log(
+        `warning: another sidecar, for ${JSON.stringify(scope)}, has tried to listen at this port. For 6 minutes, requests that may be meant for it get 421: ${PORT_ADVICE}`,
+      );
+    }
+    throw new Refusal(409, `this port serves ${this.#scope}`);
+  }
+
+  /** The UID of this Pod, also without the downward API; empty outside of a Pod. */
+  #pod(): string {
+    if (this.#uid !== undefined) return this.#uid;
+    if (this.#env.KUBERNETES_SERVICE_HOST === undefined) return '';
+    return (
+      this.#env.POD_UID ?? /\/pods\/([0-9a-f-]{36})\/containers\//.exec(readMounts())?.[1] ?? ''
+    );
+  }
+}

@@ -1,0 +1,78 @@
+import {
+  isLeaseholdError,
+  LeaseholdError,
+  textOf,
+  type LeaseholdErrorCode,
+} from '../util/errors.ts';
+
+/** `503` means that the same request can succeed later. */
+const STATUS_OF_ERROR: Readonly<Record<LeaseholdErrorCode, number>> = {
+  INVALID_ARGUMENT: 400,
+  UNSAFE_CONFIGURATION: 400,
+  CONFIGURATION: 500,
+  API_UNREACHABLE: 503,
+  API_ERROR: 503,
+  UNAUTHORIZED: 503,
+  FORBIDDEN: 403,
+  NAMESPACE_NOT_FOUND: 503,
+  NAMESPACE_TERMINATING: 503,
+  TIMEOUT: 423,
+  ABORTED: 410,
+  REENTRANT: 500,
+  DEADLOCK: 409,
+  PERMITS_DISAGREE: 409,
+  STATE_DISAGREES: 409,
+  BROKEN: 500,
+  UNKNOWN_OUTCOME: 503,
+  LOST: 410,
+  EXPIRED: 410,
+  CLOSED: 503,
+  FOREIGN_LEASE: 409,
+  UNREADABLE_RECORD: 409,
+  SERVER_UNREACHABLE: 503,
+  SERVER_LIMIT: 429,
+};
+
+const CODE_OF_STATUS: Readonly<Record<number, LeaseholdErrorCode>> = {
+  403: 'FORBIDDEN',
+  421: 'CONFIGURATION',
+};
+
+type Headers = Readonly<Record<string, string>>;
+
+/** An error with a status of its own. */
+export class Refusal extends LeaseholdError {
+  readonly status: number;
+  readonly headers: Headers;
+
+  constructor(status: number, message: string, headers: Headers = {}) {
+    super(CODE_OF_STATUS[status] ?? 'INVALID_ARGUMENT', message);
+    this.status = status;
+    this.headers = headers;
+  }
+}
+
+export interface Refused {
+  readonly status: number;
+  readonly headers: Headers;
+  readonly code: LeaseholdErrorCode;
+  readonly message: string;
+}
+
+/** How the program is told of an error. */
+export function refused(error: unknown): Refused {
+  // If the API server could not be asked, nobody knows whether others hold the lock.
+  const cause = isLeaseholdError(error, 'TIMEOUT') ? error.cause : undefined;
+  const told = isLeaseholdError(cause) ? cause : error;
+  if (!isLeaseholdError(told)) {
+    const message = `unexpected error: ${textOf(told)}`;
+    return { status: 500, headers: {}, code: 'API_ERROR', message };
+  }
+  const { code } = told;
+  // To the library, the sidecar is the process that calls it.
+  const message = told.message.replace(/\s*\n\s*/g, ' ').replaceAll('this process', 'this sidecar');
+  if (told instanceof Refusal) return { status: told.status, headers: told.headers, code, message };
+  const status = STATUS_OF_ERROR[code];
+  const headers = status === 503 || status === 429 ? { 'retry-after': '1' } : {};
+  return { status, headers, code, message };
+}

@@ -1,0 +1,196 @@
+import openapi from './openapi.json' with { type: 'json' };
+import { unlessThrown, invalid } from '../util/errors.ts';
+import { isObject } from '../util/json-fields.ts';
+import { Refusal } from './refusal.ts';
+
+/** The subset of JSON Schema that the description uses for parameters. */
+interface Schema {
+  readonly type: string | readonly string[];
+  readonly description: string;
+  readonly pattern?: string;
+  readonly enum?: readonly string[];
+  readonly minimum?: number;
+  readonly maximum?: number;
+  readonly minLength?: number;
+  readonly maxLength?: number;
+  readonly default?: unknown;
+}
+
+interface Parameter {
+  readonly name: string;
+  readonly in: 'path' | 'query';
+  readonly required?: boolean | undefined;
+  readonly schema: Schema;
+  /** That of its schema. */
+  readonly pattern: RegExp;
+}
+
+interface Operation {
+  readonly id: string;
+  readonly parameters: readonly Parameter[];
+}
+
+interface Reference {
+  readonly $ref: string;
+}
+
+interface RawParameter extends Pick<Parameter, 'name' | 'in' | 'required'> {
+  /** A text of JSON has the schema of its content. */
+  readonly schema: Reference | { readonly contentSchema: Reference };
+}
+
+interface RawOperation {
+  readonly operationId: string;
+  readonly parameters?: readonly Reference[];
+}
+
+/** Its operations by their methods in lower case, and the parameters that all of them have. */
+interface RawPath extends Readonly<Record<string, unknown>> {
+  readonly parameters?: readonly Reference[];
+}
+
+const RAW_PATHS: Readonly<Record<string, RawPath>> = openapi.paths;
+
+/** What the description has, with a pattern for each path such as `/locks/{name}`: its groups are the parameters. */
+export const ROUTES = Object.entries(RAW_PATHS).map(
+  ([template, { parameters = [], ...others }]) => {
+    const pattern = template.replaceAll('.', '\\.').replaceAll(/\{(.*?)\}/g, '(?<$1>[^/]*)');
+    const operations: Record<string, Operation> = {};
+    for (const [method, raw] of Object.entries(others as Record<string, RawOperation>)) {
+      const all = [...parameters, ...(raw.parameters ?? [])];
+      operations[method] = { id: raw.operationId, parameters: all.map(parameterAt) };
+    }
+    return { template, operations, pattern: new RegExp(`^${pattern}$`) };
+  },
+);
+
+function parameterAt(reference: Reference): Parameter {
+  const { name, in: place, required, schema } = at(reference) as RawParameter;
+  const found = 'contentSchema' in schema ? schema.contentSchema : schema;
+  // Beside a reference there may be a default.
+  const described = { ...(at(found) as Schema), ...found };
+  const pattern = new RegExp(described.pattern ?? '');
+  return { name, in: place, required, schema: described, pattern };
+}
+
+/** What a reference such as `#/components/schemas/Id` names. */
+function at({ $ref }: Reference): unknown {
+  const [, ...keys] = $ref.split('/');
+  return keys.reduce((value: unknown, key) => (value as Record<string, unknown>)[key], openapi);
+}
+
+/** A request that agrees with the description. */
+export interface Call {
+  /** Its path in the description, such as `/locks/{name}`. */
+  readonly template: string;
+  /** Its `operationId`. */
+  readonly operation: string;
+  /** By their names; undefined if they are missing and have no default. */
+  readonly values: unknown;
+}
+
+/**
+ * Reads a request as `src/sidecar/openapi.json` describes it.
+ *
+ * @param url - path and query
+ * @throws LeaseholdError `INVALID_ARGUMENT`
+ */
+export function readRequest(method: string, url: string, body: string): Call {
+  const end = url.includes('?') ? url.indexOf('?') : url.length;
+  const { template, operation, inPath } = operationOf(method, url.slice(0, end));
+  const fields = [...new URLSearchParams(url.slice(end + 1)), ...fieldsOf(body)];
+  refuseUnknown(fields, operation);
+  const values: Record<string, unknown> = {};
+  for (const parameter of operation.parameters) {
+    const { name, schema } = parameter;
+    if (parameter.in === 'path') {
+      values[name] = checked(parameter, decoded(inPath[name] ?? ''));
+      continue;
+    }
+    const given = fields.filter(([key]) => key === name).map(([, one]) => checked(parameter, one));
+    if (given.length === 0 && parameter.required) {
+      throw invalid(`${name} is missing: give ${schema.description}`);
+    }
+    if (given.length > 1) refuseDifferent(name, given);
+    values[name] = given.length === 0 ? schema.default : given[0];
+  }
+  return { template, operation: operation.id, values };
+}
+
+function refuseDifferent(name: string, given: readonly unknown[]): void {
+  const [first, other] = new Set(given.map((one) => JSON.stringify(one)));
+  if (other === undefined) return;
+  throw invalid(`${name} is given twice, as ${String(first)} and ${other}`);
+}
+
+interface Found {
+  readonly template: string;
+  readonly operation: Operation;
+  /** The parameters in the path, percent-encoded. */
+  readonly inPath: Readonly<Record<string, string>>;
+}
+
+function operationOf(method: string, path: string): Found {
+  for (const { template, operations, pattern } of ROUTES) {
+    const found = pattern.exec(path);
+    if (!found) continue;
+    const operation = operations[method === 'HEAD' ? 'get' : method.toLowerCase()];
+    if (operation) return { template, operation, inPath: found.groups ?? {} };
+    const allow = Object.keys(operations).join(', ').toUpperCase();
+    throw new Refusal(405, `${template} takes ${allow}, not ${method}`, { allow });
+  }
+  const all = ROUTES.map(({ template }) => template).join(', ');
+  throw new Refusal(404, `there is no ${path}: see ${all}; a / in a name is written as %2F`);
+}
+
+function refuseUnknown(fields: readonly [string, unknown][], { parameters }: Operation): void {
+  const known = parameters.filter((one) => one.in === 'query').map(({ name }) => name);
+  const unknown = fields.find(([name]) => !known.includes(name));
+  if (!unknown) return;
+  const all = known.length === 0 ? 'there are none here' : `there are ${known.join(', ')}`;
+  throw invalid(`there is no parameter ${unknown[0]}: ${all}`);
+}
+
+function decoded(part: string): string {
+  const text = unlessThrown(() => decodeURIComponent(part));
+  if (text !== undefined) return text;
+  throw invalid(`${part} in the path is not percent-encoded UTF-8`);
+}
+
+function fieldsOf(body: string): [string, unknown][] {
+  if (body.trim() === '') return [];
+  const value = unlessThrown(() => JSON.parse(body) as unknown);
+  if (isObject(value)) return Object.entries(value);
+  throw invalid(
+    'the body has to be a JSON object: or leave it out and use the query, such as ?hold=30s',
+  );
+}
+
+/** @throws LeaseholdError `INVALID_ARGUMENT` if the value has another form than its schema */
+function checked(parameter: Parameter, given: unknown): unknown {
+  const { name, schema } = parameter;
+  const value = typeof given === 'string' ? parsed(schema, given) : given;
+  if (fits(parameter, value)) return value;
+  throw invalid(`${name} is ${JSON.stringify(given)}: give ${schema.description}`);
+}
+
+/** A query has only text. */
+function parsed({ type }: Schema, text: string): unknown {
+  const isText = type === 'string' || (type.includes('string') && !/^\d+$/.test(text));
+  return isText ? text : (unlessThrown(() => JSON.parse(text) as unknown) ?? text);
+}
+
+function fits({ schema, pattern }: Parameter, value: unknown): boolean {
+  const { type, minimum = -Infinity, maximum = Infinity, minLength = 0 } = schema;
+  if (typeof value === 'string') {
+    const isKnown = schema.enum?.includes(value) ?? true;
+    const isLongEnough =
+      value.length >= minLength && value.length <= (schema.maxLength ?? Infinity);
+    return type.includes('string') && isKnown && isLongEnough && pattern.test(value);
+  }
+  if (typeof value === 'number') {
+    const isType = type.includes('number') || (type.includes('integer') && Number.isInteger(value));
+    return isType && value >= minimum && value <= maximum;
+  }
+  return type.includes('object') && isObject(value);
+}

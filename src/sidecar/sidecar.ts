@@ -1,0 +1,182 @@
+import { randomUUID } from 'node:crypto';
+import openapi from './openapi.json' with { type: 'json' };
+import { meantSeconds, milliseconds, type Duration } from '../util/duration.ts';
+import { invalid } from '../util/errors.ts';
+import type { Leasehold, Status } from '../index.ts';
+import { say } from '../cli-runtime/stderr.ts';
+import type { Claim, Wish } from './claim.ts';
+import { Claims } from './claims.ts';
+import { electionOf, Elections, type CampaignRequest } from './elections.ts';
+import type { Answer, Request } from './http-server.ts';
+import { jobOf, Jobs, type RunRequest } from './jobs.ts';
+import { Leaders } from './leaders.ts';
+import { lockOf, Locks, type LockAddress, type LockRequest } from './locks.ts';
+import type { Call } from './request.ts';
+
+/** With a shorter hold, a program could not renew it in time. */
+const SHORTEST_HOLD_MS = 1_000;
+
+/** Parameters of all operations that start a claim. */
+interface Wanted {
+  readonly name: string;
+  readonly id?: string;
+  readonly hold: Duration;
+}
+
+/** Parameters of all operations on a claim. */
+interface Named extends LockAddress {
+  readonly id: string;
+}
+
+/** Parameters of `finishRun`. */
+interface Finished extends Named {
+  readonly outcome?: 'done' | 'failed';
+  readonly error?: string;
+}
+
+/** Holds locks, terms and runs of jobs for programs that ask for them over HTTP. */
+export class Sidecar {
+  readonly #leasehold: Leasehold;
+  readonly #claims: Claims;
+  readonly #locks: Locks;
+  readonly #elections: Elections;
+  readonly #jobs: Jobs;
+  readonly #leaders: Leaders;
+
+  constructor(leasehold: Leasehold, log: (message: string) => void = say) {
+    this.#leasehold = leasehold;
+    this.#claims = new Claims(leasehold, log);
+    this.#locks = new Locks(leasehold);
+    this.#elections = new Elections(leasehold);
+    this.#jobs = new Jobs(leasehold, log);
+    this.#leaders = new Leaders(leasehold, this.#elections, log);
+  }
+
+  /** Carries out what `src/sidecar/openapi.json` describes. */
+  handle(call: Call, request: Request): Answer | Promise<Answer> {
+    const { operation, values } = call;
+    const address = values as LockAddress;
+    switch (operation.replace(/OnServer$/, '')) {
+      case 'acquire':
+        return this.#acquire(this.#locks.wish(values as LockRequest), values as Wanted, request);
+      case 'campaign':
+        return this.#acquire(
+          this.#elections.wish(values as CampaignRequest),
+          values as Wanted,
+          request,
+        );
+      case 'startRun':
+        return this.#acquire(this.#jobs.wish(values as RunRequest), values as Wanted, request);
+      case 'renew':
+      case 'renewTerm':
+      case 'renewRun':
+        return this.#renew(subjectOf(call), values as Named & { hold?: Duration }, request);
+      case 'look':
+      case 'getTerm':
+      case 'getRun':
+        return this.#look(subjectOf(call), values as Named & { wait: Duration }, request);
+      case 'release':
+      case 'resign':
+      case 'finishRun':
+        return this.#release(subjectOf(call), values as Finished);
+      case 'requestRelease':
+        return this.#requestRelease(address);
+      case 'status':
+        return this.#locks.lock(address).status().then(statusResponse);
+      case 'electionStatus':
+        return this.#leasehold.election(address.name).status().then(statusResponse);
+      case 'jobStatus':
+        return this.#jobs.status(address.name).then(statusResponse);
+      case 'leader':
+        return this.#leaders.respond(address.name, request.gone);
+      case 'health':
+        return { status: 200, text: 'ok\n' };
+      case 'description':
+        return { status: 200, json: openapi, text: JSON.stringify(openapi) };
+      default:
+        throw new Error(`nothing carries out ${operation}`);
+    }
+  }
+
+  /** Takes no more locks. Resolves when no program relies on an answer any more. */
+  async close(): Promise<void> {
+    await Promise.all([this.#claims.close(), this.#leaders.close()]);
+  }
+
+  async #acquire(wish: Wish, wanted: Wanted, request: Request): Promise<Answer> {
+    const { id = randomUUID(), name, hold } = wanted;
+    const claim = await this.#claims.acquire(id, wish, holdOf(hold), request.gone);
+    return this.#held(claim, { id, name }, request);
+  }
+
+  #renew(subject: string, named: Named & { hold?: Duration }, request: Request): Answer {
+    const claim = this.#claims.get(named.id, subject);
+    claim.renew(named.hold === undefined ? undefined : holdOf(named.hold));
+    return this.#held(claim, named, request);
+  }
+
+  async #look(
+    subject: string,
+    named: Named & { wait: Duration },
+    request: Request,
+  ): Promise<Answer> {
+    const claim = this.#claims.get(named.id, subject);
+    const wait = milliseconds(named.wait, 'wait');
+    if (wait > 0) await claim.news(wait, request.gone);
+    return this.#held(claim, named, request);
+  }
+
+  async #release(subject: string, { id, name, outcome, error }: Finished): Promise<Answer> {
+    if (error !== undefined && outcome !== 'failed') throw invalid('error needs outcome=failed');
+    const failure =
+      outcome === 'failed' ? new Error(error ?? 'the program has reported a failure') : undefined;
+    await this.#claims.release(id, subject, failure);
+    return { status: 200, json: { id, name }, text: '' };
+  }
+
+  async #requestRelease(address: LockAddress & { readonly reason?: string }): Promise<Answer> {
+    const { name, reason } = address;
+    const holders = await this.#locks.lock(address).requestRelease(reason ? { reason } : {});
+    return { status: 200, json: { name, holders }, text: `${String(holders)}\n` };
+  }
+
+  #held(claim: Claim, { id, name }: Named, { arrivedAt }: Request): Answer {
+    // Read before the promise is made, as the sidecar may be stopped between the two.
+    const waited = seconds(this.#leasehold.clock.now() - arrivedAt);
+    const promised = claim.promise();
+    const { releaseRequested, run } = promised;
+    const [fence, heldFor] = [String(promised.fence), seconds(promised.heldFor)];
+    const headers = {
+      'leasehold-id': id,
+      'leasehold-fence': fence,
+      'leasehold-held-for': String(heldFor),
+      'leasehold-waited': String(waited),
+      ...(run && { 'leasehold-tick': run.tick, 'leasehold-try-number': String(run.tryNumber) }),
+    };
+    const json = { id, name, fence, heldFor, waited, releaseRequested, ...run };
+    return { status: 200, headers, json, text: `${fence}\n` };
+  }
+}
+
+/** The lock, election or job of a request, as {@link Wish.lock} names it. */
+function subjectOf({ template, values }: Call): string {
+  const address = values as LockAddress;
+  if (template.startsWith('/elections/')) return electionOf(address.name);
+  return template.startsWith('/jobs/') ? jobOf(address.name) : lockOf(address);
+}
+
+function statusResponse(status: Status): Answer {
+  return { status: 200, json: status, text: `${status.state}\n` };
+}
+
+function holdOf(hold: Duration): number {
+  const holdMs = milliseconds(hold, 'hold');
+  if (holdMs >= SHORTEST_HOLD_MS) return holdMs;
+  const advice = meantSeconds(hold) ?? 'give 1s or more';
+  throw invalid(`hold is ${String(hold)}: ${advice}`);
+}
+
+/** Rounded down, so that it promises no more. */
+function seconds(ms: number): number {
+  return Math.floor(ms) / 1_000;
+}

@@ -1,0 +1,150 @@
+import { mkdtempSync, readdirSync, readFileSync, rmSync, watch, type FSWatcher } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import {
+  HEADER_BYTES,
+  SLOT_BYTES,
+  SUPERVISOR_VARIABLE,
+  pidNamespace,
+  type AnnouncedItem,
+  type AnnouncedProcess,
+} from '../client/announcement.ts';
+import { unlessThrown } from '../util/errors.ts';
+import { leasePath, unsealed } from '../client/sealed-lease.ts';
+import type { AnnouncedSession, AnnouncedTerm } from '../kube/lease/announcer.ts';
+import type { Lease } from '../protocol/lease.ts';
+
+/** One attempt of a session: the lock may name it. */
+export interface AnnouncedAttempt {
+  readonly id: string;
+  readonly lock: string;
+  /** The lock's record as the process last saw it, if it held the lock for a while. */
+  readonly seen?: Lease | undefined;
+}
+
+/** A term that the election's Lease may name. */
+export interface LastTerm extends AnnouncedTerm {
+  /** The Lease as the process last saw it. */
+  readonly seen?: Lease | undefined;
+}
+
+/** The sessions and terms that one client has announced. They have to be ended if its process dies. */
+export interface Announced {
+  readonly process: AnnouncedProcess;
+  readonly sessions: readonly (AnnouncedSession & {
+    readonly attempts: readonly AnnouncedAttempt[];
+  })[];
+  readonly terms: readonly LastTerm[];
+}
+
+/** The first one is in memory and can be written to even if the root file system is read-only. */
+const DIRECTORIES = ['/dev/shm', tmpdir()];
+const OWN_PID_NAMESPACE = pidNamespace();
+
+/** The directory in which the processes below a supervisor announce themselves, with one file for each client. */
+export class Announcements {
+  readonly #directory: string;
+  #watcher: FSWatcher | undefined;
+
+  private constructor(directory: string) {
+    this.#directory = directory;
+  }
+
+  /** Returns undefined if no directory can be written to. */
+  static open(): Announcements | undefined {
+    for (const parent of DIRECTORIES) {
+      try {
+        return new Announcements(mkdtempSync(join(parent, 'leasehold-')));
+      } catch {
+        // Try the next one.
+      }
+    }
+    return undefined;
+  }
+
+  /** Environment variables for the command. */
+  get variables(): Record<string, string> {
+    return { [SUPERVISOR_VARIABLE]: `${String(process.pid)}:${this.#directory}` };
+  }
+
+  /**
+   * Calls `listener` with the first process that announces itself. Later announcements do not wake the supervisor. Does
+   * nothing if the node has run out of file watches.
+   */
+  onFirst(listener: (first: AnnouncedProcess) => void): void {
+    try {
+      this.#watcher = watch(this.#directory, { persistent: false }, () => {
+        // An error would end the process and its command.
+        const [first] = unlessThrown(() => this.read()) ?? [];
+        if (!first) return;
+        this.#stopWatching();
+        listener(first.process);
+      });
+      this.#watcher.on('error', () => this.#stopWatching());
+    } catch {
+      // The announcements are read when the command has ended.
+    }
+  }
+
+  read(): Announced[] {
+    return readdirSync(this.#directory).flatMap((name) => {
+      const announced = name.includes('.') ? undefined : this.#readOne(name);
+      return announced ? [announced] : [];
+    });
+  }
+
+  close(): void {
+    this.#stopWatching();
+    rmSync(this.#directory, { recursive: true, force: true });
+  }
+
+  /** Undefined if the file was just deleted or cannot be read. */
+  #readOne(name: string): Announced | undefined {
+    const path = join(this.#directory, name);
+    // The API server has those that cannot be read here.
+    const leaseOf = (slot: number): Lease | undefined =>
+      unlessThrown(() => unsealed(readFileSync(leasePath(path, slot), 'utf8')));
+    return unlessThrown(() => parse(readFileSync(path), leaseOf));
+  }
+
+  #stopWatching(): void {
+    this.#watcher?.close();
+    this.#watcher = undefined;
+  }
+}
+
+/** Whether the process that announced itself is the one that this process started as `child`. */
+export function isChild(announced: AnnouncedProcess, child: number): boolean {
+  return (
+    announced.pid === child &&
+    announced.parent === process.pid &&
+    announced.pidNamespace === OWN_PID_NAMESPACE
+  );
+}
+
+/** Returns undefined while the header is still being written. */
+function parse(file: Buffer, leaseOf: (slot: number) => Lease | undefined): Announced | undefined {
+  const header = lineAt(file, 0) as AnnouncedProcess | undefined;
+  if (!header) return undefined;
+  const items: (AnnouncedItem & { readonly seen?: Lease | undefined })[] = [];
+  for (let at = HEADER_BYTES, slot = 0; at < file.length; at += SLOT_BYTES, slot += 1) {
+    const item = lineAt(file, at) as AnnouncedItem | undefined;
+    if (item) items.push(item.kind === 'session' ? item : { ...item, seen: leaseOf(slot) });
+  }
+  const sessions = items.flatMap((session) => {
+    if (session.kind !== 'session') return [];
+    const attempts = items.filter(
+      (item) => item.kind === 'attempt' && item.session === session.name,
+    );
+    return [{ ...session, attempts }];
+  });
+  const terms = items.filter((item) => item.kind === 'term');
+  return { process: header, sessions, terms } as Announced;
+}
+
+function lineAt(file: Buffer, position: number): unknown {
+  const end = file.indexOf('\n', position);
+  // A slot that was never written contains zeros.
+  if (end <= position || file[position] === 0) return undefined;
+  return unlessThrown((): unknown => JSON.parse(file.toString('utf8', position, end)));
+}

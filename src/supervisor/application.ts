@@ -1,0 +1,98 @@
+import { spawn, type ChildProcess } from 'node:child_process';
+import { isatty } from 'node:tty';
+import { Supervisor } from './supervisor.ts';
+import { notStarted } from '../cli-runtime/exit-code-of.ts';
+import { exitCodeOfSignal } from '../cli-runtime/exit-codes.ts';
+import { FORWARDED_SIGNALS } from '../cli-runtime/signal-receiver.ts';
+import { say } from '../cli-runtime/stderr.ts';
+import { isForeground } from './terminal.ts';
+
+/**
+ * Runs the command until it ends, and then passes its locks on. Resolves with the exit code.
+ *
+ * @param environment - environment variables of the command
+ */
+export function superviseCommand(
+  [command = '', ...words]: readonly string[],
+  environment: NodeJS.ProcessEnv,
+): Promise<number> {
+  // Handle signals before the command starts, so that none can end this process and leave it alone.
+  let child: ChildProcess | undefined;
+  const asked = forwardSignals(() => child);
+  const start = (variables: NodeJS.ProcessEnv): ChildProcess => {
+    const env = { ...environment, ...variables };
+    return (child = spawn(command, words, { stdio: 'inherit', env }));
+  };
+  return supervise(command, start, asked);
+}
+
+/**
+ * Runs one process until it ends, and then passes its locks on. Resolves with the exit code.
+ *
+ * @param command - its name, for messages
+ * @param start - starts it with these environment variables
+ * @param asked - aborts when somebody has asked it to end
+ * @param longestEndMs - how long to try to pass its locks on after that
+ */
+export async function supervise(
+  command: string,
+  start: (variables: NodeJS.ProcessEnv) => ChildProcess,
+  asked: AbortSignal,
+  longestEndMs?: number,
+): Promise<number> {
+  const supervisor = new Supervisor(say, longestEndMs);
+  let child: ChildProcess;
+  try {
+    child = start(supervisor.variables);
+  } catch (error) {
+    // Node throws some errors and reports others by an event.
+    await supervisor.ended(asked);
+    return notStarted(command, error as NodeJS.ErrnoException);
+  }
+  if (child.pid !== undefined) supervisor.started(child.pid);
+  const code = await exitCodeOf(child, command);
+  await supervisor.ended(asked);
+  return code;
+}
+
+function exitCodeOf(child: ChildProcess, command: string): Promise<number> {
+  return new Promise((resolve) => {
+    // A signal that cannot be sent to the command is reported as an error, too.
+    child.on('error', (error: NodeJS.ErrnoException) => {
+      if (child.pid !== undefined) return;
+      resolve(notStarted(command, error));
+    });
+    // Not `close`: processes that the command has started may keep its output open.
+    child.once('exit', (code, signal) =>
+      resolve(signal === null ? (code ?? 0) : exitCodeOfSignal(signal)),
+    );
+  });
+}
+
+/**
+ * Forwards signals to the command. The handlers stay in place, so that no signal ends the supervisor while it passes
+ * locks on.
+ *
+ * @returns a signal that aborts when somebody asks the command to end
+ */
+function forwardSignals(child: () => ChildProcess | undefined): AbortSignal {
+  const asked = new AbortController();
+  let terms = 0;
+  const forward = (signal: NodeJS.Signals): void => {
+    if (signal === 'SIGTERM' || signal === 'SIGINT') asked.abort();
+    if (signal === 'SIGTERM') {
+      terms += 1;
+      child()?.kill(terms === 1 ? 'SIGTERM' : 'SIGKILL');
+    } else if (!isFromTerminal(signal)) {
+      child()?.kill(signal);
+    }
+  };
+  for (const signal of FORWARDED_SIGNALS) process.on(signal, forward);
+  return asked.signal;
+}
+
+/** The terminal sends its signals to the whole process group, so the command has received them already. */
+function isFromTerminal(signal: NodeJS.Signals): boolean {
+  const isSent = signal !== 'SIGUSR1' && signal !== 'SIGUSR2';
+  return isSent && isatty(0) && isForeground();
+}

@@ -1,0 +1,12 @@
+/** The program that replaces `leasehold run` and `leasehold server`: see become-supervisor.ts. */
+import { superviseCommand } from './application.ts';
+import { NODE_OPTIONS_OF_COMMAND, SUPERVISED_SERVER } from './become-supervisor.ts';
+import { superviseServer } from './supervise-server.ts';
+
+const { [NODE_OPTIONS_OF_COMMAND]: options, ...environment } = process.env;
+if (options !== undefined) environment.NODE_OPTIONS = options;
+const words = process.argv.slice(2);
+const isServer = SUPERVISED_SERVER in environment;
+process.title = [isServer ? 'leasehold supervises' : 'leasehold run --', ...words].join(' ');
+const supervise = isServer ? superviseServer : superviseCommand;
+void supervise(words, environment).then((code) => process.exit(code));

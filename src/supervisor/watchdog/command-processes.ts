@@ -1,0 +1,180 @@
+import { readFileSync, readdirSync } from 'node:fs';
+import { setTimeout as delay } from 'node:timers/promises';
+import { statusOf } from '../terminal.ts';
+
+const POLL_MS = 10;
+/**
+ * Prefix of the environment variable that marks the processes of a command. The process id of its
+ * `leasehold exec` follows.
+ */
+const UNDER = 'LEASEHOLD_UNDER_';
+/** Set for the watchdog but not for its command: the session that its `leasehold exec` runs in. */
+const WATCHES_IN = 'LEASEHOLD_WATCHES_IN';
+
+interface Living {
+  readonly group: number;
+  readonly session: number;
+}
+
+/**
+ * The processes of a command: its process group, and the groups that a shell in it has created for
+ * jobs. A process that has left the session, as with `setsid`, does not count. But the watchdog of
+ * a nested `leasehold exec` does, as it stands for a command with a session of its own.
+ */
+export class CommandProcesses {
+  readonly #group: number;
+  readonly #mark: string;
+
+  /**
+   * @param group - the process group of the command, which is the id of its first process
+   * @param mark - see {@link ownMark}
+   */
+  constructor(group: number, mark: string) {
+    this.#group = group;
+    this.#mark = mark;
+  }
+
+  /** Sends a signal to the command's own group, if that still exists. */
+  signal(signal: NodeJS.Signals): void {
+    signalGroup(this.#group, signal);
+  }
+
+  /** Whether the command itself still runs, and not only processes that it has left behind. */
+  get isLed(): boolean {
+    return stateOf(this.#group) !== 'gone';
+  }
+
+  get running(): boolean {
+    // One look can miss a process that forks and ends meanwhile. A second look finds its child.
+    return this.#groups().length > 0 || this.#groups().length > 0;
+  }
+
+  /** Resolves with `false` if any of them still runs when `isLate` returns `true`. */
+  async untilGone(isLate: () => boolean): Promise<boolean> {
+    while (this.running) {
+      if (isLate()) return false;
+      await delay(POLL_MS);
+    }
+    return true;
+  }
+
+  /** Sends SIGTERM, and SIGKILL once `isLate` returns `true`. Resolves when none of them runs any more. */
+  async end(isLate: () => boolean): Promise<void> {
+    const groups = this.#groups();
+    for (const group of groups) signalGroup(group, 'SIGTERM');
+    // A stopped process handles SIGTERM only after it continues.
+    for (const group of groups) signalGroup(group, 'SIGCONT');
+    if (await this.untilGone(isLate)) return;
+    while (this.running) {
+      for (const group of this.#groups()) {
+        // A watchdog without its `leasehold exec` kills its command and ends. It may have been stopped.
+        signalGroup(group, watchesIn(group) === undefined ? 'SIGKILL' : 'SIGCONT');
+      }
+      await delay(POLL_MS);
+    }
+  }
+
+  /** The process groups with a living process. */
+  #groups(): number[] {
+    const state = stateOf(-this.#group);
+    const ids = processIds();
+    if (ids.length === 0) return state === 'gone' ? [] : [this.#group];
+    const own = living(process.pid);
+    const isOne = (id: number, { group, session }: Living): boolean => {
+      if (group === this.#group || session === this.#group) return true;
+      // In a terminal, the session belongs to the user's shell, which may have other jobs.
+      if (session === own?.session) return group !== own.group && isMarked(id, this.#mark);
+      if (session !== id || !isMarked(id, this.#mark)) return false;
+      // Nor does the watchdog of a nested `leasehold exec` count if that has left the session.
+      const watched = watchesIn(id);
+      return watched !== undefined && (watched === this.#group || watched === own?.session);
+    };
+    const found = ids.flatMap((id) => {
+      const process = living(id);
+      return process && isOne(id, process) ? process.group : [];
+    });
+    // It may belong to another user now and be hidden.
+    if (state === 'foreign') found.push(this.#group);
+    return [...new Set(found)];
+  }
+}
+
+/** The name of the environment variable that marks the processes of our command. Its value is 1. */
+export function ownMark(): string {
+  return `${UNDER}${String(process.pid)}`;
+}
+
+/**
+ * Whether this watchdog and its `leasehold exec` run inside another `leasehold exec`, whose mark they have inherited.
+ */
+export function isInner(): boolean {
+  return Object.keys(process.env).some((name) => name.startsWith(UNDER));
+}
+
+export function watchdogVariables(): Record<string, string> {
+  return { [WATCHES_IN]: String(living(process.pid)?.session) };
+}
+
+/** The groups whose first process has this mark; none without `/proc`. */
+export function groupsMarked(mark: string): number[] {
+  return processIds().filter((id) => living(id)?.group === id && isMarked(id, mark));
+}
+
+function signalGroup(group: number, signal: NodeJS.Signals): void {
+  try {
+    process.kill(-group, signal);
+  } catch {
+    // The group is gone or belongs to another user.
+  }
+}
+
+/** @param target - a process id, or a negative process group id, as for `kill` */
+function stateOf(target: number): 'there' | 'foreign' | 'gone' {
+  try {
+    process.kill(target, 0);
+    return 'there';
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'EPERM' ? 'foreign' : 'gone';
+  }
+}
+
+/** All process ids; none without `/proc`. */
+function processIds(): number[] {
+  try {
+    return readdirSync('/proc')
+      .filter((name) => /^\d+$/.test(name))
+      .map(Number);
+  } catch {
+    return [];
+  }
+}
+
+/**
+ * Undefined for dead processes and for zombies. These may stay forever in a container whose first
+ * process does not reap orphans.
+ */
+function living(id: number): Living | undefined {
+  const [state, , group, session] = statusOf(String(id));
+  if (state === undefined || state === 'Z' || state === 'X') return undefined;
+  return { group: Number(group), session: Number(session) };
+}
+
+function isMarked(id: number, mark: string): boolean {
+  return environmentOf(id).includes(`${mark}=1`);
+}
+
+/** The session that the `leasehold exec` of this watchdog runs in. Undefined if the process is not a watchdog. */
+function watchesIn(id: number): number | undefined {
+  const start = `${WATCHES_IN}=`;
+  const variable = environmentOf(id).find((one) => one.startsWith(start));
+  return variable === undefined ? undefined : Number(variable.slice(start.length));
+}
+
+/** Empty if the process is gone or belongs to another user. */
+function environmentOf(id: number): string[] {
+  try {
+    return readFileSync(`/proc/${String(id)}/environ`, 'utf8').split('\0');
+  } catch {
+    return [];
+  }
+}

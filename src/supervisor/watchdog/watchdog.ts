@@ -1,0 +1,278 @@
+import { spawn, type ChildProcess } from 'node:child_process';
+import type { Readable, Writable } from 'node:stream';
+import { systemClock } from '../../kube/system-clock.ts';
+import { CommandProcesses, isInner } from './command-processes.ts';
+import {
+  machineNow,
+  type CommandLine,
+  type Deadline,
+  type FromWatchdog,
+  type ToWatchdog,
+} from './watchdog-messages.ts';
+import { FORWARDED_SIGNALS } from '../../cli-runtime/signal-receiver.ts';
+import { say } from '../../cli-runtime/stderr.ts';
+import { SHELL, TERMINAL_SCRIPT, untilForeground } from '../terminal.ts';
+
+/**
+ * The process between `leasehold exec` and its command. As the parent of the command it ends it
+ * when the last known deadline has passed or `leasehold exec` is gone. This works even if
+ * `leasehold exec` was killed, stopped or stalled.
+ *
+ *     idle --start--> running --the command ends--> leftovers --its group is gone--> ended
+ *                     running, leftovers --deadline | end | exec is gone--> ending --> ended
+ *
+ * It imports as little as possible, as one of these processes runs beside each command.
+ */
+
+/** After the machine wakes up, the watchdog notices within this time that a deadline has passed. */
+const TICK_MS = 250;
+/**
+ * Processes that the command leaves in its process group may run this much longer. The last process
+ * of a pipeline may still have something to write.
+ */
+const LEFTOVERS_MS = 1_000;
+
+const clock = systemClock();
+let command: Command | undefined;
+let deadline: Deadline = { validUntil: 0, killAt: 0 };
+/** Whether `leasehold exec` has told the command to end. */
+let isAsked = false;
+
+function receive(message: ToWatchdog): void {
+  switch (message.type) {
+    case 'start':
+      deadline = toOwnClock(message.deadline);
+      start(message.line);
+      break;
+    case 'extend':
+      if (mayTakeLonger()) deadline = toOwnClock(message.deadline);
+      break;
+    case 'end':
+      isAsked ||= command?.ending === false;
+      terminate(toOwnClock({ validUntil: 0, killAt: message.killAt }).killAt);
+      break;
+    case 'signal':
+      command?.signal(message.signal);
+      break;
+    case 'resume':
+      command?.resume(message.foreground);
+      break;
+  }
+}
+
+function start(line: CommandLine): void {
+  if (clock.now() >= deadline.validUntil) {
+    send({ type: 'terminated' });
+    return;
+  }
+  try {
+    command = new Command(line);
+  } catch (error) {
+    tellFailure(error as NodeJS.ErrnoException);
+  }
+  watch();
+}
+
+function tellFailure({ code = '', message }: NodeJS.ErrnoException): void {
+  send({ type: 'failed', code, message });
+}
+
+/** Whether a command that was told to end must be killed. Its leftovers may run as long as if the lock were lost now. */
+function isLate(): boolean {
+  return clock.now() >= deadline.killAt;
+}
+
+function watch(): void {
+  if (!command || command.ending) return;
+  const left = deadline.validUntil - clock.now();
+  if (left <= 0) terminateUnasked();
+  else setTimeout(watch, Math.min(left, TICK_MS));
+}
+
+/** A command that was asked to end may take its time, as its term is renewed. Its leftovers may not. */
+function mayTakeLonger(): boolean {
+  return !command?.ending || (isAsked && command.isLed);
+}
+
+function terminate(killAt: number): void {
+  deadline = { validUntil: 0, killAt: Math.min(killAt, deadline.killAt) };
+  command?.terminate();
+}
+
+/** `leasehold exec` may be gone or stopped, so it cannot be asked. */
+function terminateUnasked(killAt = deadline.killAt): void {
+  command?.abandonTerminal();
+  terminate(killAt);
+}
+
+/**
+ * Converts a deadline to the clock of this process, which counts the time while the machine was suspended. If the
+ * process is paused between the two readings, the deadline is too early, never too late.
+ */
+function toOwnClock({ validUntil, killAt }: Deadline): Deadline {
+  const own = clock.now();
+  const machine = machineNow();
+  return { validUntil: own + validUntil - machine, killAt: own + killAt - machine };
+}
+
+function send(message: FromWatchdog): void {
+  const last = ['failed', 'ended', 'terminated'].includes(message.type);
+  if (!process.connected) {
+    // `exit()` would wait until somebody reads the last message, while an outer `leasehold exec` may wait for us.
+    if (last) process.kill(process.pid, 'SIGKILL');
+    return;
+  }
+  process.send?.(message, () => {
+    if (last) process.exit();
+  });
+}
+
+/** The command and its processes, as the watchdog sees them. */
+class Command {
+  readonly #mark: string;
+  readonly #child: ChildProcess;
+  /** Stdin of the shell that runs the command in the terminal. */
+  readonly #shellInput: Writable | undefined;
+  readonly #reaped: Promise<unknown>;
+  #processes: CommandProcesses | undefined;
+  /** Signals to forward as soon as the command runs. */
+  #early: NodeJS.Signals[] = [];
+  #ending = false;
+
+  /** @throws Error of `spawn` that Node does not report by an event: not a program, or too many arguments */
+  constructor(line: CommandLine) {
+    this.#mark = line.mark;
+    if (line.input === 'terminal') {
+      this.#child = startInTerminal(line);
+      this.#shellInput = this.#child.stdio[4] as Writable;
+      this.#shellInput.on('error', () => undefined);
+      this.#listen(this.#child.stdio[3] as Readable, this.#shellInput);
+    } else {
+      this.#child = startInOwnSession(line);
+      if (this.#child.pid !== undefined) this.#started(this.#child.pid);
+    }
+    this.#child.on('error', (error: NodeJS.ErrnoException) => {
+      if (this.#child.pid !== undefined) return;
+      tellFailure(error);
+    });
+    this.#reaped = new Promise((resolve) => this.#child.once('exit', resolve));
+    this.#child.on('exit', (code, signal) => void this.#exited(code, signal));
+  }
+
+  get ending(): boolean {
+    return this.#ending;
+  }
+
+  /** Whether the command itself runs, and not only processes that it has left behind. */
+  get isLed(): boolean {
+    return this.#processes?.isLed ?? false;
+  }
+
+  signal(signal: NodeJS.Signals): void {
+    if (this.#processes) this.#processes.signal(signal);
+    else this.#early.push(signal);
+  }
+
+  /** Continues a command in the terminal after it was stopped. */
+  resume(foreground: boolean): void {
+    this.#shellInput?.write(foreground ? 'fg\n' : 'bg\n');
+  }
+
+  /**
+   * Ends the shell without restoring the terminal. The user's own shell may have taken it back, and
+   * the shell that runs the command would take it for our process group.
+   */
+  abandonTerminal(): void {
+    if (this.#shellInput) this.#child.kill('SIGKILL');
+  }
+
+  /** Ends the command. `leasehold exec` is told when none of its processes runs any more. */
+  terminate(): void {
+    if (this.#ending) return;
+    this.#ending = true;
+    this.#shellInput?.end();
+    void this.#endAll();
+  }
+
+  async #endAll(): Promise<void> {
+    await this.#processes?.end(isLate);
+    // Wait for the shell, or it would remain as a zombie.
+    await this.#reaped;
+    send({ type: 'terminated' });
+  }
+
+  async #exited(code: number | null, signal: NodeJS.Signals | null): Promise<void> {
+    if (this.#ending) return;
+    const processes = this.#processes;
+    let leftovers = false;
+    if (processes?.running) {
+      const until = performance.now() + LEFTOVERS_MS;
+      leftovers = !(await processes.untilGone(() => this.#ending || performance.now() >= until));
+      if (leftovers && !this.#isEnding()) {
+        const killAt = performance.now() + LEFTOVERS_MS;
+        await processes.end(() => isLate() || performance.now() >= killAt);
+      }
+    }
+    if (this.#isEnding()) return;
+    send({ type: 'ended', code, signal, leftovers });
+  }
+
+  /** A second look after an await: the compiler takes the first answer for lasting. */
+  #isEnding(): boolean {
+    return this.#ending;
+  }
+
+  #started(group: number): void {
+    this.#processes = new CommandProcesses(group, this.#mark);
+    send({ type: 'started', group });
+  }
+
+  #listen(shellOutput: Readable, shellInput: Writable): void {
+    let text = '';
+    shellOutput.setEncoding('utf8').on('data', (chunk: string) => {
+      text += chunk;
+      const lines = text.split('\n');
+      text = lines.pop() ?? '';
+      for (const line of lines) {
+        if (line === 'stopped') send({ type: 'stopped' });
+        else if (!this.#ending) {
+          this.#started(Number(line));
+          void untilForeground(line).then(() => {
+            if (this.#ending) return;
+            shellInput.write('go\n');
+            for (const signal of this.#early.splice(0)) this.signal(signal);
+          });
+        }
+      }
+    });
+  }
+}
+
+/** A new session also has a new process group. */
+function startInOwnSession(line: CommandLine): ChildProcess {
+  return spawn(line.command, line.arguments, {
+    env: line.environment,
+    stdio: [line.input === 'none' ? 'ignore' : 'inherit', 'inherit', 'inherit'],
+    detached: true,
+  });
+}
+
+function startInTerminal(line: CommandLine): ChildProcess {
+  return spawn(SHELL, ['-c', TERMINAL_SCRIPT, 'sh', line.command, ...line.arguments], {
+    env: line.environment,
+    stdio: ['inherit', 'inherit', 0, 'pipe', 'pipe', 2],
+  });
+}
+
+process.on('message', receive);
+process.on('disconnect', () => {
+  if (!command) process.exit();
+  if (!command.ending) say('leasehold itself is gone: ending the command that the lock protects');
+  // The outer `leasehold exec` may have ended it because its own lock is lost. Then there is no time left.
+  terminateUnasked(isInner() ? clock.now() : undefined);
+});
+// `leasehold exec` forwards these signals to the command. They may also be sent to a whole process
+// group or container, and must not end the watchdog.
+for (const signal of [...FORWARDED_SIGNALS, 'SIGTSTP'] as const)
+  process.on(signal, () => undefined);
+process.title = 'leasehold-watchdog';

@@ -1,0 +1,64 @@
+import { randomUUID } from 'node:crypto';
+import { expect, test } from 'vitest';
+import type { Lease } from '../../../src/protocol/lease.ts';
+import { useFixture } from '../../support/fixture.ts';
+import { eventually } from '../../../harness/process/program.ts';
+import { startElector } from '../../../harness/cluster/elector.ts';
+import { reportEnd } from '../../integration/any-server/kubelet.ts';
+import { OPERATOR_RULES, startSyncedOperator } from '../../integration/any-server/synced-operator.ts';
+
+const fixture = useFixture();
+/** Nobody leads in this test because a Lease has lapsed. */
+const FOREVER_MS = 600_000;
+
+// Two Pods with a program that uses client-go and knows nothing of leasehold: one is killed while it leads, and the
+// other one leads when the kubelet has reported that.
+test('a program with client-go is followed when its container has ended, with no more than the documented rights', async () => {
+  const { cluster, namespace } = fixture();
+  const { kubeconfig } = await fixture().pod('operator', 'operator', OPERATOR_RULES);
+  const lease = (): Promise<Lease> => fixture().mustLease('controller');
+  const { program: operator } = await startSyncedOperator(namespace, { KUBECONFIG: kubeconfig });
+  const candidate = async (pod: string): ReturnType<typeof startElector> => {
+    await cluster.createPod(namespace, pod, 'controller');
+    return startElector({
+      kubeconfigPath: kubeconfig,
+      namespace,
+      name: 'controller',
+      // As controller-runtime does it: the hostname and a UUID.
+      identity: `${pod}_${randomUUID()}`,
+      leaseDurationMilliseconds: FOREVER_MS,
+      renewDeadlineMilliseconds: FOREVER_MS / 2,
+      retryPeriodMilliseconds: 200,
+    });
+  };
+  await using first = await candidate('controller-0');
+  await first.waitFor('started-leading');
+  await cluster.expect('PATCH', `/api/v1/namespaces/${namespace}`, {
+    metadata: { labels: { 'leasehold.dev/reclaim': 'enabled' } },
+  });
+  await using second = await candidate('controller-1');
+  await second.waitFor('new-leader');
+  await first.kill();
+  const { spec } = await lease();
+  expect(spec?.holderIdentity).toMatch(/^controller-0_/);
+  // What was renewed in the second of the end is unclear.
+  const renewed = Date.parse(spec?.renewTime ?? '');
+  await eventually('the next second', () => Date.now() >= renewed + 1_000);
+  const containerID = await reportEnd(cluster, namespace, 'controller-0');
+  await second.waitFor('started-leading');
+  await operator.printed(new RegExp(`"event":"released".*"containerID":"${containerID}"`));
+  await eventually('Events on the Lease and the Pod', async () => {
+    const { items } = await cluster.expect<{
+      items: { involvedObject: { name: string }; reason: string }[];
+    }>('GET', `/api/v1/namespaces/${namespace}/events`);
+    const about = items
+      .filter(({ reason }) => reason === 'LeaderReleased')
+      .map(({ involvedObject }) => involvedObject.name);
+    return about.includes('controller') && about.includes('controller-0');
+  });
+  await eventually('the Lease of the second', async () => {
+    return (await lease()).spec?.holderIdentity?.startsWith('controller-1_') ?? false;
+  });
+  expect((await lease()).spec).toMatchObject({ leaseTransitions: 1 });
+  expect(await operator.end()).toMatchObject({ code: 0, errors: '' });
+});

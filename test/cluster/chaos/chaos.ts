@@ -1,0 +1,208 @@
+import { writeFileSync } from 'node:fs';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { ClusterAccess } from '../../../harness/cluster/access.ts';
+import { freePort } from '../../../harness/process/ports.ts';
+import { startCluster, type Cluster } from '../../../harness/cluster/server.ts';
+import { judge } from './checker.ts';
+import { recoveryLimit, type Violation } from './evidence.ts';
+import { planOnLeases, planOnLockServers, type FaultPlan } from './fault-plans.ts';
+import { FaultScheduler } from './faults.ts';
+import { figuresOf, type Figures } from './figures.ts';
+import { monotonic } from './history.ts';
+import { LockServers } from './lock-servers.ts';
+import { feelPulse } from './pulse.ts';
+import { SeededRandom } from '../../../harness/util/seeded-random.ts';
+import { StallWatch } from './stalls.ts';
+import { renderViolation, timeline } from './timeline.ts';
+import { endWorkers, WorkerSlot, type WorkerTraits, type Workload } from './workers.ts';
+
+export interface ChaosOptions {
+  /** Where the locks are: in Leases, or in the memory of lock servers. */
+  readonly locks: 'leases' | 'servers';
+  readonly milliseconds: number;
+  readonly seed: number;
+  readonly workers: number;
+  /** Of the lock servers, in seconds. */
+  readonly ttl: number;
+  /** Only faults whose kind begins with one of these. */
+  readonly only?: readonly string[] | undefined;
+  /** Keep the histories in this directory. */
+  readonly keep?: string | undefined;
+}
+
+export interface ChaosResult {
+  readonly locks: ChaosOptions['locks'];
+  readonly figures: Figures;
+  readonly violations: readonly Violation[];
+  /** The first violations, with what happened around them. */
+  readonly stories: readonly string[];
+  /** What happened around the longest time that a lock was granted to nobody. */
+  readonly longestGap: readonly string[];
+  readonly workers: readonly WorkerTraits[];
+  /** Of the API servers. */
+  readonly ports: readonly number[];
+  /** Milliseconds: what every lock may take after the last fault. */
+  readonly limit: number;
+}
+
+/** What is different between locks in Leases and those of lock servers. */
+interface Setting {
+  /** Each API server, by its own address. */
+  readonly servers: readonly ClusterAccess[];
+  readonly lockServers?: LockServers;
+  /** Of the workers' sessions, in turns: seconds. */
+  readonly ttls: readonly number[];
+  /** After so long a silence others get the locks of a worker: milliseconds. */
+  readonly silence: number;
+  readonly plan: FaultPlan;
+}
+
+const SERVICE = 'chaos';
+/** The third of each six workers locks by a sidecar: also a small crew has one. */
+const SERVED_EVERY = 6;
+const SERVED_FIRST = 2;
+const REPLICAS = 3;
+/** As `src/lock-server/server/serve.ts` has it. */
+const CLIENT_TTLS = 3;
+const STORIES = 5;
+const DAY_MS = 86_400_000;
+/** Two clocks differ by a tenth at most then; the protocol asks for less than a fifth. */
+const MOST_DRIFT = 0.05;
+
+/** Runs workers under faults on a cluster of its own, and checks their histories. */
+export async function runChaos(options: ChaosOptions): Promise<ChaosResult> {
+  await using stack = new AsyncDisposableStack();
+  const { locks, seed, keep } = options;
+  const directory = keep ?? (await mkdtemp(join(tmpdir(), 'leasehold-chaos-')));
+  if (keep === undefined) stack.defer(() => rm(directory, { recursive: true, force: true }));
+  const cluster = stack.use(await startCluster());
+  const namespace = await cluster.createNamespace();
+  const { servers, lockServers, ttls, silence, plan } =
+    locks === 'leases'
+      ? await inLeases(cluster)
+      : await onLockServers(cluster, namespace, directory, options.ttl);
+  if (lockServers) stack.use(lockServers);
+  const random = new SeededRandom(seed);
+  const watch = new StallWatch();
+  stack.defer(() => watch.stop());
+  await feelPulse(servers, watch);
+  const workload: Workload = {
+    ...{ namespace, directory, seed, watch },
+    lockServers: lockServers && {
+      name: SERVICE,
+      ports: lockServers.slots.map(({ port }) => port),
+    },
+  };
+  const ports = servers.map(({ url }) => Number(new URL(url).port));
+  const workers: WorkerSlot[] = [];
+  const sidecars: WorkerSlot[] = [];
+  for (let index = 0; index < options.workers; index += 1) {
+    const isServed = locks === 'leases' && index % SERVED_EVERY === SERVED_FIRST;
+    const sidecar = isServed ? await freePort() : undefined;
+    const traits = { ...traitsOf(index, ttls, ports, random), sidecar };
+    const worker = await WorkerSlot.create(traits, cluster, workload);
+    stack.defer(() => worker.close());
+    workers.push(worker);
+    if (!isServed) continue;
+    const own = { ...traits, name: `${traits.name}-sidecar`, supervised: false };
+    const serving = await WorkerSlot.create(own, cluster, workload, worker);
+    stack.defer(() => serving.close());
+    sidecars.push(serving);
+  }
+  const all = [...workers, ...sidecars];
+  const scheduler = new FaultScheduler(
+    { cluster, workers: all, random, watch, lockServers },
+    plan,
+    options.only,
+  );
+  for (const worker of all) worker.start();
+  // A dozen programs that start keep a small machine busy for long.
+  await Promise.all(all.map((worker) => worker.started()));
+  await scheduler.run(options.milliseconds);
+  const endedAt = monotonic();
+  const crashes = [
+    ...(await endWorkers(workers, watch)),
+    ...(await endWorkers(sidecars, watch)),
+    ...(lockServers?.crashes ?? []),
+  ];
+  watch.stop();
+  const slots = all.map((worker) => worker.processes());
+  const evidence = {
+    ...{ ttl: silence, storms: scheduler.storms, endedAt },
+    faults: [...scheduler.faults, ...watch.stalls].toSorted((a, b) => a.at - b.at),
+  };
+  if (keep !== undefined) {
+    writeFileSync(join(directory, 'faults.json'), JSON.stringify(evidence.faults, undefined, 1));
+  }
+  const { checker, violations: found } = await judge(evidence, slots);
+  const violations = [
+    ...crashes.map((message): Violation => ({ rule: 'error', message })),
+    ...found,
+  ];
+  const stories: string[] = [];
+  for (const violation of violations.slice(0, STORIES)) {
+    stories.push(await renderViolation(violation, evidence, slots));
+  }
+  const figures = figuresOf(checker);
+  const { longestStandstill: longest } = figures;
+  return {
+    ...{ locks, figures, violations, stories, ports, limit: recoveryLimit(silence) },
+    longestGap: longest ? await timeline(evidence, slots, longest.lock, longest.at) : [],
+    workers: workers.map(({ traits }) => traits),
+  };
+}
+
+/** With a second API server on the same etcd. */
+async function inLeases(cluster: Cluster): Promise<Setting> {
+  const { port } = await cluster.addApiServer();
+  const url = `https://127.0.0.1:${String(port)}`;
+  const ttls = [2, 2, 3, 3];
+  const silence = Math.max(...ttls) * 1_000;
+  return {
+    servers: [cluster, new ClusterAccess({ ...cluster.connection, url })],
+    ...{ ttls, silence, plan: planOnLeases(recoveryLimit(silence)) },
+  };
+}
+
+async function onLockServers(
+  cluster: Cluster,
+  namespace: string,
+  directory: string,
+  ttl: number,
+): Promise<Setting> {
+  const options = { service: SERVICE, namespace, directory, ttl, replicas: REPLICAS };
+  const silence = ttl * CLIENT_TTLS * 1_000;
+  return {
+    servers: [cluster],
+    lockServers: await LockServers.start(cluster, options),
+    // As the defaults have it: three times that of the servers.
+    ttls: [3 * ttl],
+    ...{ silence, plan: planOnLockServers(ttl * 1_000, silence) },
+  };
+}
+
+/**
+ * Every other one runs under `leasehold run`; each has another clock. Of two API servers, one in three uses the first,
+ * one the second, and one both.
+ */
+function traitsOf(
+  index: number,
+  ttls: readonly number[],
+  ports: readonly number[],
+  random: SeededRandom,
+): WorkerTraits {
+  const isTrue = index === 0;
+  const usesOne = ports.filter((_, server) => server === index % 3);
+  return {
+    name: `w${String(index)}`,
+    ttl: ttls[index % ttls.length] ?? 2,
+    supervised: index % 2 === 1,
+    clock: {
+      rate: isTrue ? 1 : 1 + random.between(-MOST_DRIFT, MOST_DRIFT),
+      offset: isTrue ? 0 : Math.round(random.between(-DAY_MS, DAY_MS)),
+    },
+    servers: usesOne.length === 0 ? ports : usesOne,
+  };
+}

@@ -1,0 +1,289 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Cluster } from '../../../harness/cluster/server.ts';
+import { monotonic, type Fault } from './history.ts';
+import type { FaultKind, FaultPlan } from './fault-plans.ts';
+import type { LockServers } from './lock-servers.ts';
+import { CLEAR, type Conditions, type FaultProxy } from './proxy.ts';
+import type { SeededRandom } from '../../../harness/util/seeded-random.ts';
+import { ServerFaults } from './server-faults.ts';
+import { isHarmful, type StallWatch } from './stalls.ts';
+import type { WorkerSlot } from './workers.ts';
+
+/** In ttls: long enough to be taken for dead. */
+const SINGLE_LENGTH = 1.5;
+/** At most so long a single fault waits for a lock that is held. */
+const PATIENCE_MS = 3_000;
+/** A machine that never lets everybody run for long enough cannot show what it takes to recover. */
+const PATIENCE_WITH_MACHINE_MS = 20_000;
+/** So often a kind is chosen that has not been yet. */
+const FRESH = 0.5;
+
+/** From when to when faults were at work; then there was calm. */
+export interface Storm {
+  readonly at: number;
+  readonly until: number;
+  /** Whether it was one fault alone. */
+  readonly single: boolean;
+}
+
+interface Parts {
+  readonly cluster: Cluster;
+  readonly workers: readonly WorkerSlot[];
+  readonly random: SeededRandom;
+  readonly watch: StallWatch;
+  readonly lockServers?: LockServers | undefined;
+}
+
+/** Hurts workers, links and servers, as a seed says, in storms. */
+export class FaultScheduler {
+  readonly faults: Fault[] = [];
+  readonly storms: Storm[] = [];
+  readonly #workers: readonly WorkerSlot[];
+  readonly #servers: ServerFaults;
+  readonly #random: SeededRandom;
+  readonly #watch: StallWatch;
+  readonly #lockServers: LockServers | undefined;
+  readonly #plan: FaultPlan;
+  readonly #kinds: readonly (readonly [FaultKind, number])[];
+  readonly #underWay = new Set<Promise<void>>();
+  #over = new AbortController();
+  #single = false;
+
+  /** @param only - only faults whose kind begins with one of these */
+  constructor(
+    { cluster, workers, random, watch, lockServers }: Parts,
+    plan: FaultPlan,
+    only?: readonly string[],
+  ) {
+    this.#workers = workers;
+    this.#servers = new ServerFaults(cluster, random);
+    this.#random = random;
+    this.#watch = watch;
+    this.#lockServers = lockServers;
+    this.#plan = plan;
+    this.#kinds = plan.weights.filter(
+      ([kind]) => !only || only.some((prefix) => kind.startsWith(prefix)),
+    );
+  }
+
+  /** Storms, single faults, and calm after each of them, for so long; ends with a calm. */
+  async run(milliseconds: number): Promise<void> {
+    const end = monotonic() + milliseconds;
+    if (this.#kinds.length === 0) await sleep(milliseconds);
+    const { singles: planned, betweenStorms, stormMs, calmAfter } = this.#plan;
+    const singles = planned.filter((kind) => this.#kinds.some(([allowed]) => allowed === kind));
+    let next = 0;
+    while (monotonic() < end && this.#kinds.length > 0) {
+      await this.#storm(false, () => this.#rage(Math.min(monotonic() + stormMs, end)));
+      await this.#calm(calmAfter('storm'));
+      for (let count = 0; count < betweenStorms && monotonic() <= end; count += 1) {
+        const single = singles[next % singles.length];
+        next += 1;
+        if (single === undefined) break;
+        await this.#storm(true, async () => {
+          await this.#untilHeld();
+          await this.#begin(single);
+        });
+        await this.#calm(calmAfter(single));
+      }
+    }
+  }
+
+  /** Until nothing has happened for so long, neither by this test nor by the machine. */
+  async #calm(length: number): Promise<void> {
+    const from = monotonic();
+    const patience = from + length + PATIENCE_WITH_MACHINE_MS;
+    for (let end = from + length; monotonic() < Math.min(end, patience);) {
+      await sleep(Math.min(end, patience) - monotonic());
+      const troubles = this.#watch.stalls.filter(isHarmful).map(({ until }) => until);
+      end = Math.max(from, ...troubles) + length;
+    }
+  }
+
+  async #storm(single: boolean, blow: () => Promise<void>): Promise<void> {
+    const at = monotonic();
+    this.#single = single;
+    this.#over = new AbortController();
+    await blow();
+    this.storms.push({ at, until: monotonic(), single });
+  }
+
+  /** Begins one fault after the other until then, and ends all of them. */
+  async #rage(until: number): Promise<void> {
+    while (monotonic() < until) {
+      await sleep(this.#random.between(50, 500));
+      const fault = this.#begin(this.#kind()).finally(() => this.#underWay.delete(fault));
+      this.#underWay.add(fault);
+    }
+    this.#over.abort();
+    await Promise.all(this.#underWay);
+  }
+
+  async #untilHeld(): Promise<void> {
+    const end = monotonic() + PATIENCE_MS;
+    while (monotonic() < end && !this.#workers.some((worker) => worker.holds)) await sleep(5);
+  }
+
+  #kind(): FaultKind {
+    const fresh = this.#kinds.filter(([kind]) => !this.faults.some((fault) => fault.kind === kind));
+    const isFresh = fresh.length > 0 && this.#random.chance(FRESH);
+    return this.#random.weighted(isFresh ? fresh : this.#kinds);
+  }
+
+  async #begin(kind: FaultKind): Promise<void> {
+    const [family = ''] = kind.split('-');
+    if (family === 'kill') return this.#kill(kind);
+    if (kind === 'host-kill-with-client') {
+      const ofClient = this.#random.pick(['kill', 'kill-with-supervisor'] as const);
+      await Promise.all([this.#kill(ofClient), this.#hurtLockServer(kind)]);
+      return;
+    }
+    if (family === 'freeze') return this.#freeze();
+    if (family === 'clock') {
+      this.#jump();
+      return;
+    }
+    if (family === 'link') {
+      const worker = this.#victim();
+      return this.#hurtLink(kind, worker, [worker.proxy]);
+    }
+    if (family === 'route') {
+      const worker = this.#victim();
+      // To all lock servers, or to one of them.
+      const isAll = this.#random.chance(0.7);
+      return this.#hurtLink(
+        kind,
+        worker,
+        isAll ? worker.routes : [this.#random.pick(worker.routes)],
+      );
+    }
+    if (family === 'uplink' || family === 'host') return this.#hurtLockServer(kind);
+    const fault = await this.#servers.hurt(kind, this.#over.signal);
+    if (fault) this.faults.push(fault);
+  }
+
+  async #kill(kind: FaultKind): Promise<void> {
+    const withSupervisor = kind === 'kill-with-supervisor';
+    const worker = this.#victim(withSupervisor);
+    if (worker.disturbed || !worker.running) return;
+    worker.disturbed = true;
+    const detail = worker.process;
+    const at = monotonic();
+    await worker.kill(withSupervisor);
+    this.faults.push({ kind, target: worker.name, at, until: monotonic(), detail });
+    await this.#pause(this.#random.between(0, 1_500));
+    worker.start();
+    worker.disturbed = false;
+  }
+
+  async #freeze(): Promise<void> {
+    const worker = this.#victim();
+    if (worker.disturbed || !worker.running) return;
+    worker.disturbed = true;
+    const at = monotonic();
+    if (await worker.freeze()) {
+      await this.#pause(this.#length(worker, 0.1, 2));
+      await worker.thaw();
+      const detail = worker.process;
+      this.faults.push({ kind: 'freeze', target: worker.name, at, until: monotonic(), detail });
+    }
+    worker.disturbed = false;
+  }
+
+  #jump(): void {
+    const worker = this.#victim();
+    const at = monotonic();
+    const hours = this.#random.between(-2, 2);
+    worker.jump(hours * 3_600_000);
+    const detail = `${hours.toFixed(2)} h`;
+    this.faults.push({ kind: 'clock-jump', target: worker.name, at, until: at, detail });
+  }
+
+  /** Mostly a process that holds a lock: its death is the one that others have to recover from. */
+  #victim(supervisedOnly = false): WorkerSlot {
+    const workers = this.#workers.filter(({ traits }) => !supervisedOnly || traits.supervised);
+    const holders = workers.filter((worker) => worker.holds && !worker.disturbed);
+    const isAny = holders.length === 0 || (!this.#single && this.#random.chance(0.2));
+    return this.#random.pick(isAny ? workers : holders);
+  }
+
+  /** @param of - whose connections these are */
+  async #hurtLink(
+    kind: FaultKind,
+    of: { readonly name: string; readonly ttl: number },
+    proxies: readonly FaultProxy[],
+  ): Promise<void> {
+    const random = this.#random;
+    const what = kind.slice(kind.indexOf('-') + 1);
+    const at = monotonic();
+    const set = (up: Conditions, down: Conditions): void => {
+      for (const proxy of proxies) proxy.set(up, down);
+    };
+    const blocked = { ...CLEAR, blocked: true };
+    let last = this.#length(of, 0.05, 1.5);
+    if (what === 'reset') {
+      for (const proxy of proxies) proxy.reset();
+      last = 0;
+    } else if (what === 'latency') {
+      const slow = { ...CLEAR, latency: random.between(5, 300) };
+      set(slow, slow);
+      last *= 2;
+    } else if (what === 'bandwidth') {
+      const narrow = { ...CLEAR, bytesPerSecond: random.between(2_000, 50_000) };
+      set(narrow, narrow);
+    } else if (what === 'cut') for (const proxy of proxies) proxy.cut();
+    else if (what === 'blackhole') set(blocked, blocked);
+    else if (what === 'deaf') set(CLEAR, blocked);
+    else if (what === 'late') set(blocked, CLEAR);
+    else {
+      for (const proxy of proxies) proxy.strand();
+      last *= 3;
+    }
+    await this.#pause(last);
+    // Half of the times that answers were lost, the connections break before they arrive.
+    const isReset = what === 'deaf' && random.chance(0.5);
+    for (const proxy of proxies) {
+      if (isReset) proxy.reset();
+      proxy.heal();
+    }
+    this.faults.push({ kind, target: of.name, at, until: monotonic() });
+  }
+
+  async #hurtLockServer(kind: FaultKind): Promise<void> {
+    const servers = this.#lockServers;
+    const server = servers?.victim(this.#random);
+    if (!servers || !server) return;
+    if (kind.startsWith('uplink')) return this.#hurtLink(kind, server, [server.proxy]);
+    const target = kind === 'host-update' ? 'lock servers' : server.name;
+    const at = monotonic();
+    if (kind === 'host-update') await servers.update();
+    else if (kind === 'host-freeze') {
+      await server.freeze(() => this.#pause(this.#length(server, 0.1, 4)));
+    } else if (
+      kind === 'host-kill' ||
+      (kind === 'host-kill-with-client' && this.#random.chance(0.5))
+    ) {
+      this.faults.push({ kind, target, at, until: at });
+      return server.crash();
+    } else {
+      server.disturbed = true;
+      await server.end(kind === 'host-end' ? 'SIGTERM' : 'SIGKILL');
+      this.faults.push({ kind, target, at, until: monotonic() });
+      await this.#pause(this.#random.between(0, 3_000));
+      await server.start();
+      server.disturbed = false;
+      return;
+    }
+    this.faults.push({ kind, target, at, until: monotonic() });
+  }
+
+  /** In milliseconds, from so many ttls to so many. */
+  #length({ ttl }: { readonly ttl: number }, least: number, most: number): number {
+    return (this.#single ? SINGLE_LENGTH : this.#random.between(least, most)) * ttl * 1_000;
+  }
+
+  /** Sleeps, or less when the storm ends. */
+  async #pause(milliseconds: number): Promise<void> {
+    await sleep(milliseconds, undefined, { signal: this.#over.signal }).catch(() => undefined);
+  }
+}

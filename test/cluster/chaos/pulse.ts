@@ -1,0 +1,41 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { ClusterAccess } from '../../../harness/cluster/access.ts';
+import { monotonic } from './history.ts';
+import type { StallWatch } from './stalls.ts';
+
+const REST_MS = 100;
+/** An API server that has the processor for it answers in a tenth of that. */
+const SLOW_MS = 250;
+/** Whoever does not answer for so long is asked anew. */
+const PATIENCE_MS = 2_000;
+
+/**
+ * Writes to a Lease that nobody else knows, again and again: while that takes long, or fails, nobody can renew, nor
+ * recover, in time.
+ *
+ * @param servers - each API server, by its own address
+ */
+export async function feelPulse(
+  servers: readonly ClusterAccess[],
+  watch: Pick<StallWatch, 'add' | 'stopped'>,
+): Promise<void> {
+  const [first] = servers;
+  if (!first) return;
+  const leases = `/apis/coordination.k8s.io/v1/namespaces/${await first.createNamespace()}/leases`;
+  const metadata = { name: 'pulse' };
+  await first.expect('POST', leases, { metadata });
+  const beat = async (server: ClusterAccess): Promise<void> => {
+    const options = { timeoutMilliseconds: PATIENCE_MS };
+    let since = monotonic();
+    while (!watch.stopped.aborted) {
+      const patch = { metadata: { annotations: { at: String(since) } } };
+      const asking = server.request('PATCH', `${leases}/pulse`, patch, options);
+      const isAlive = (await asking.catch(() => undefined))?.status === 200;
+      const now = monotonic();
+      if (isAlive && now - since >= SLOW_MS) watch.add(since, now);
+      await sleep(REST_MS);
+      if (isAlive) since = monotonic();
+    }
+  };
+  void Promise.all(servers.map(beat));
+}

@@ -1,0 +1,181 @@
+import { randomUUID } from 'node:crypto';
+import { Agent, request } from 'node:http';
+import { text } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { LeaseholdError, type LeaseholdErrorCode } from '../../../src/util/errors.ts';
+import type { Held } from '../../../src/index.ts';
+
+/** A program that is dead or frozen for longer loses its locks, though its sidecar lives. */
+const HOLD = 'hold=3s';
+const PATIENCE = '1h';
+const RETRY_MS = 100;
+const RELEASE_MS = 3_000;
+
+/** What a sidecar tells: of a hold, or an error. */
+interface Answer {
+  readonly status: number;
+  readonly fence: string;
+  /** Seconds. */
+  readonly heldFor: number;
+  readonly waited: number;
+  readonly code: LeaseholdErrorCode;
+  readonly message: string;
+}
+
+interface Patience {
+  /** Milliseconds. */
+  readonly timeout?: number;
+  readonly signal?: AbortSignal;
+}
+
+/** Takes locks by a sidecar, as programs in other languages do: see docs/sidecar.md. */
+export class SidecarLocks {
+  readonly #port: number;
+  readonly #agent = new Agent({ keepAlive: true });
+
+  constructor(port: number) {
+    this.#port = port;
+  }
+
+  /**
+   * @param how - `mode` or `permits`, as in the query
+   * @throws LeaseholdError `TIMEOUT`, `ABORTED`
+   */
+  async acquire(name: string, how: string, { timeout, signal }: Patience = {}): Promise<Held> {
+    const wait = timeout === undefined ? PATIENCE : String(Math.ceil(timeout));
+    const limits = timeout === undefined ? [] : [AbortSignal.timeout(Math.ceil(timeout))];
+    const over = AbortSignal.any([...(signal ? [signal] : []), ...limits]);
+    for (let id = randomUUID(); ;) {
+      const { status, held, error } = await this.#take(name, id, `${how}&wait=${wait}`, over);
+      if (held) return held;
+      const isAborted = signal?.aborted === true;
+      if (over.aborted || status === 423) {
+        void this.release(name, id);
+        throw new LeaseholdError(isAborted ? 'ABORTED' : 'TIMEOUT', `${name} was not granted`);
+      }
+      // The answer that would have granted it came too late.
+      if (status === 410) id = randomUUID();
+      else if (status !== 503) throw error;
+      await pause(RETRY_MS, over);
+    }
+  }
+
+  /** @throws LeaseholdError as the library, `SERVER_UNREACHABLE` without a sidecar */
+  async tryAcquire(name: string, how: string): Promise<Held | undefined> {
+    const id = randomUUID();
+    const { status, held, error } = await this.#take(name, id, `${how}&wait=0`);
+    if (held || status === 423) return held;
+    void this.release(name, id);
+    // The sidecar was frozen after the grant, and lost the lock before it could respond.
+    if (status === 410) return undefined;
+    throw error;
+  }
+
+  /** Resolves when the sidecar has confirmed it, or is away for some time. */
+  async release(name: string, id: string): Promise<void> {
+    const over = AbortSignal.timeout(RELEASE_MS);
+    while (!over.aborted && !(await this.ask('DELETE', pathOf(name, id), over))) {
+      await pause(RETRY_MS, over);
+    }
+  }
+
+  /** Undefined if there was no answer. */
+  ask(method: string, path: string, signal?: AbortSignal): Promise<Answer | undefined> {
+    return new Promise((resolve) => {
+      const options = { port: this.#port, method, path, agent: this.#agent };
+      const asking = request({ ...options, ...(signal && { signal }) }, (response) => {
+        const told = text(response).then((body) => JSON.parse(body) as Answer);
+        const { statusCode: status = 0 } = response;
+        told.then(
+          (answer) => resolve({ ...answer, status }),
+          () => resolve(undefined),
+        );
+      });
+      asking.on('error', () => resolve(undefined));
+      asking.end();
+    });
+  }
+
+  async #take(
+    name: string,
+    id: string,
+    query: string,
+    signal?: AbortSignal,
+  ): Promise<{ readonly status: number; readonly held?: Held; readonly error: LeaseholdError }> {
+    const sent = performance.now();
+    const path = `/locks/${encodeURIComponent(name)}?id=${id}&${HOLD}&${query}`;
+    const answer = await this.ask('POST', path, signal);
+    const { status = 503, code = 'SERVER_UNREACHABLE', message = 'no answer' } = answer ?? {};
+    const error = new LeaseholdError(code, message);
+    if (answer?.status !== 200) return { status, error };
+    return { status, error, held: new SidecarHold(this, name, id, answer, sent) };
+  }
+}
+
+/** A lock that this process renews until it is released or lost. */
+class SidecarHold implements Held {
+  readonly name: string;
+  readonly fence: bigint;
+  readonly releaseRequested = new AbortController().signal;
+  readonly #locks: SidecarLocks;
+  readonly #id: string;
+  readonly #lost = new AbortController();
+  readonly #released = new AbortController();
+  #until = 0;
+
+  constructor(locks: SidecarLocks, name: string, id: string, answer: Answer, sent: number) {
+    this.name = name;
+    this.fence = BigInt(answer.fence);
+    this.#locks = locks;
+    this.#id = id;
+    this.#heed(answer, sent);
+    void this.#renew();
+  }
+
+  get signal(): AbortSignal {
+    return this.#lost.signal;
+  }
+
+  get valid(): boolean {
+    return this.validFor > 0;
+  }
+
+  get validFor(): number {
+    if (this.#lost.signal.aborted || this.#released.signal.aborted) return 0;
+    return Math.max(0, this.#until - performance.now());
+  }
+
+  async release(): Promise<void> {
+    this.#released.abort();
+    await this.#locks.release(this.name, this.#id);
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.release();
+  }
+
+  #heed({ waited, heldFor }: Answer, sent: number): void {
+    this.#until = sent + (waited + heldFor) * 1_000;
+  }
+
+  async #renew(): Promise<void> {
+    while (this.valid) {
+      await pause(this.validFor / 3, this.#released.signal);
+      const sent = performance.now();
+      const limit = AbortSignal.timeout(Math.ceil(this.validFor / 2));
+      const answer = await this.#locks.ask('PUT', pathOf(this.name, this.#id), limit);
+      if (answer?.status === 200) this.#heed(answer, sent);
+      if (answer?.status === 410) break;
+    }
+    if (this.#released.signal.aborted) return;
+    this.#lost.abort(new LeaseholdError('LOST', `${this.name} was lost`));
+  }
+}
+
+function pathOf(name: string, id: string): string {
+  return `/locks/${encodeURIComponent(name)}/${id}`;
+}
+
+async function pause(milliseconds: number, signal: AbortSignal): Promise<void> {
+  await sleep(milliseconds, undefined, { signal }).catch(() => undefined);
+}

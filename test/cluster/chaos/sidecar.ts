@@ -1,0 +1,18 @@
+import { once } from 'node:events';
+import { PodGate } from '../../../src/sidecar/pod-gate.ts';
+import { HttpServer } from '../../../src/sidecar/http-server.ts';
+import { Sidecar } from '../../../src/sidecar/sidecar.ts';
+import { connectPatiently, end, finishing, record, settings } from './self.ts';
+
+/** What `leasehold sidecar` does, with the clocks of the program's machine, and with a history. */
+const leasehold = await connectPatiently();
+const sidecar = new Sidecar(leasehold);
+const gate = new PodGate({}, 'chaos');
+const server = new HttpServer((...asked) => sidecar.handle(...asked), gate, leasehold.clock);
+await server.listen(settings.sidecar ?? 0);
+if (!finishing.aborted) await once(finishing, 'abort');
+record({ type: 'closing' });
+await sidecar.close();
+await leasehold.close();
+await server.close();
+end();

@@ -1,0 +1,199 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Election, Held, Leasehold, ReadWriteLock } from '../../../src/index.ts';
+import { divert } from './divert.ts';
+import { identityOf, workerOf, type Company } from './history.ts';
+import { LONG_HOLD_MS, beginCall, granted, keep, release } from './holds.ts';
+import { connectPatiently, end, finishing, random, record, settings } from './self.ts';
+import { SidecarLocks } from './sidecar-locks.ts';
+import { WANTED, type Wanted } from './wanted.ts';
+
+type Locks = Pick<Leasehold, 'lock' | 'readWriteLock' | 'semaphore'>;
+
+const LONGEST_HOLD_MS = 3_000;
+/** Lock servers are so fast that workers who rest as little as others would leave no processor time for the API server. */
+const SERVED_REST = 8;
+/** A worker keeps a lock of its own for so long, that nobody else wants. */
+const KEEP_MS = 20_000;
+const BREAK_MS = 2_500;
+const BREAK_EVERY_MS = 10_000;
+const READS = 0.6;
+const DOWNGRADES = 0.3;
+const READING: Company = { mode: 'shared' };
+
+/** A lock, or so many permits of a semaphore. */
+interface Grantor {
+  readonly name: string;
+  /** Whom a hold may be beside. */
+  readonly beside?: Company;
+  acquire(options?: { timeout?: number; signal?: AbortSignal }): Promise<Held>;
+  tryAcquire(): Promise<Held | undefined>;
+}
+
+const { ttl, lockServers, sidecar: port } = settings;
+/** How many callers compete inside this process. */
+const callers = lockServers ? 3 : 4;
+const firstBreak = random.between(0, BREAK_EVERY_MS);
+const sidecar = port === undefined ? undefined : new SidecarLocks(port);
+
+/** Contends for locks and an election until told to finish, and writes down what it claims. */
+async function run(): Promise<void> {
+  if (lockServers) divert(lockServers.routes);
+  record({ type: 'begin', pid: process.pid, ttl: ttl * 1_000 });
+  const leasehold = await connectPatiently();
+  const locks = lockServers ? leasehold.server(lockServers.name) : leasehold;
+  await Promise.all([
+    ...Array.from({ length: callers }, () => contend(locks)),
+    lockServers ? keepOwn(locks) : stand(leasehold),
+  ]);
+  record({ type: 'closing' });
+  await leasehold.close();
+  end();
+}
+
+/** Shows who loses a lock that he holds for long. */
+async function keepOwn(locks: Locks): Promise<void> {
+  const lock = locks.lock(`kept by ${workerOf(settings.process)}`);
+  while (!finishing.aborted) {
+    const call = beginCall({ lock: lock.name, how: 'patient' });
+    const held = await lock.acquire();
+    await keep(call, held, random.between(0, KEEP_MS), () => finishing.aborted);
+    await release(call, () => held.release());
+  }
+}
+
+async function contend(locks: Locks): Promise<void> {
+  while (!finishing.aborted) {
+    const wanted = random.weighted(WANTED);
+    if (sidecar) await use(ofSidecar(sidecar, wanted));
+    else if (wanted.kind === 'lock') {
+      await use(locks.lock(wanted.name));
+    } else if (wanted.kind === 'semaphore') {
+      await use(permitsOf(locks, wanted.name, wanted.permits));
+    } else {
+      const lock = locks.readWriteLock(wanted.name);
+      if (random.chance(READS)) await use(readerOf(lock));
+      else await use(lock.write, lock);
+    }
+    const rest = random.chance(0.7) ? random.between(0, 5) : random.between(5, 50);
+    await sleep(lockServers ? SERVED_REST * rest : Math.max(rest, leftOfBreak()));
+  }
+}
+
+/** All callers pause together now and then, so that they come back about when their session ends. */
+function leftOfBreak(): number {
+  return BREAK_MS - ((performance.now() + firstBreak) % BREAK_EVERY_MS);
+}
+
+/** A program cannot ask a sidecar for several permits. */
+function ofSidecar(locks: SidecarLocks, wanted: Wanted): Grantor {
+  const { kind, name } = wanted;
+  let [how, beside]: [string, Company?] = ['mode=write'];
+  if (kind === 'semaphore') {
+    const limit = wanted.permits;
+    [how, beside] = [`permits=${String(limit)}`, { mode: 'permit', weight: 1, limit }];
+  } else if (kind === 'read-write lock' && random.chance(READS)) {
+    [how, beside] = ['mode=read', READING];
+  }
+  return {
+    ...{ name, ...(beside && { beside }) },
+    acquire: (options) => locks.acquire(name, how, options),
+    tryAcquire: () => locks.tryAcquire(name, how),
+  };
+}
+
+/** Mostly one or two; now and then up to all, beside which there is nobody. */
+function permitsOf(locks: Locks, name: string, limit: number): Grantor {
+  const semaphore = locks.semaphore(name, { permits: limit });
+  const most = random.chance(0.3) ? limit : 2;
+  const permits = 1 + Math.floor(random.between(0, most));
+  return {
+    ...{ name, beside: { mode: 'permit', weight: permits, limit } },
+    acquire: (options) => semaphore.acquire({ ...options, permits }),
+    tryAcquire: () => semaphore.tryAcquire({ permits }),
+  };
+}
+
+function readerOf({ read }: ReadWriteLock): Grantor {
+  return {
+    ...{ name: read.name, beside: READING },
+    acquire: (options) => read.acquire(options),
+    tryAcquire: () => read.tryAcquire(),
+  };
+}
+
+/** One call and, when it is granted, one hold. */
+async function use(grantor: Grantor, toDowngrade?: ReadWriteLock): Promise<void> {
+  const { name: lock, beside } = grantor;
+  const { how, grant } = wayTo(grantor);
+  const call = beginCall({ lock, how, beside });
+  const held = await granted(call, grant());
+  if (!held) return;
+  await keep(call, held, durationOf(beside !== undefined));
+  const isDowngraded = toDowngrade !== undefined && random.chance(DOWNGRADES);
+  if (isDowngraded) {
+    // The hold is over with the call; what comes of it may be beside other readers.
+    const downgrading = (): Promise<void> => downgrade(toDowngrade, held);
+    await release(call, downgrading);
+  } else await release(call, () => held.release());
+}
+
+function wayTo(grantor: Grantor): {
+  readonly how: string;
+  readonly grant: () => Promise<Held | undefined>;
+} {
+  const how = random.weighted([
+    ['patient', 30],
+    ['timeout', 35],
+    ['cancel', 15],
+    ['try', 20],
+  ] as const);
+  if (how === 'patient') return { how, grant: () => grantor.acquire() };
+  if (how === 'try') return { how, grant: () => grantor.tryAcquire() };
+  if (how === 'timeout') {
+    const timeout = random.chance(0.3) ? random.between(1, 50) : random.between(50, 6_000);
+    return { how, grant: () => grantor.acquire({ timeout }) };
+  }
+  const timeout = Math.round(random.between(0, 150));
+  return { how, grant: () => grantor.acquire({ signal: AbortSignal.timeout(timeout) }) };
+}
+
+async function downgrade(lock: ReadWriteLock, held: Held): Promise<void> {
+  const call = beginCall({ lock: lock.name, how: 'downgrade', beside: READING });
+  const reads = await granted(call, lock.downgrade(held));
+  if (!reads) return;
+  await keep(call, reads, durationOf(true));
+  await release(call, () => reads.release());
+}
+
+async function stand(leasehold: Leasehold): Promise<void> {
+  const times = { leaseDuration: 3_000, renewDeadline: 2_000, retryPeriod: 400 };
+  const election = leasehold.election('chaos-leader', times);
+  while (!finishing.aborted) {
+    const patience = random.chance(0.2) ? Math.round(random.between(10, 3_000)) : undefined;
+    await campaign(election, patience);
+    await sleep(random.between(0, 100));
+  }
+}
+
+async function campaign(election: Election, timeout: number | undefined): Promise<void> {
+  const call = beginCall({ lock: `election:${election.name}`, how: 'campaign' });
+  const limits = timeout === undefined ? [] : [AbortSignal.timeout(timeout)];
+  const signal = AbortSignal.any([finishing, ...limits]);
+  const term = await granted(call, election.acquire({ signal }));
+  if (!term) return;
+  await keep(call, term, random.between(0, random.chance(0.1) ? LONGEST_HOLD_MS : 150));
+  const isPassedOn = random.chance(0.3);
+  await release(call, () =>
+    isPassedOn ? term.transfer(identityOf(settings.process)) : term.resign(),
+  );
+}
+
+/** Nobody waits for whoever may have others beside it: it stays, so that there are some. */
+function durationOf(isBeside: boolean): number {
+  if (finishing.aborted) return 0;
+  if (random.chance(0.02)) return random.between(LONG_HOLD_MS, 1_200);
+  if (isBeside) return random.between(0, 80);
+  return random.chance(0.7) ? 0 : random.between(0, 20);
+}
+
+await run();

@@ -1,0 +1,144 @@
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { beforeAll, describe, expect, test } from 'vitest';
+import { chart, render, root } from '../../../harness/helm/helm.ts';
+import { evaluate, findPrometheus, type Firing, type Scrape } from './prometheus.ts';
+
+/** On a machine that has never built Helm and Prometheus' engine. */
+const BUILD_MS = 900_000;
+const MINUTE_MS = 60_000;
+
+/** A cluster in virtual time that Prometheus scrapes. */
+interface MonitoredWorld {
+  /** Milliseconds since 1970. */
+  readonly now: number;
+  readonly scrapes: readonly Scrape[];
+  advance(minutes: number): Promise<void>;
+}
+
+interface Case<Scene> {
+  /** What must fire the alert. */
+  readonly trouble: (scene: Scene) => Promise<void> | void;
+  /** By when it must fire: minutes after the trouble began. */
+  readonly within: number;
+  /** What comes close to that, and must not fire it. */
+  readonly harmless: (scene: Scene) => Promise<void> | void;
+  /** With honorLabels. */
+  readonly labels: Readonly<Record<string, string>>;
+  readonly summary: string;
+}
+
+interface Panel {
+  readonly id: number;
+  readonly type: string;
+  readonly targets?: readonly { readonly expr: string; readonly legendFormat: string }[];
+}
+
+let rules: { readonly groups: readonly { readonly rules: readonly { alert: string }[] }[] };
+
+/** The times in which this alert fired. */
+export async function firings(
+  { scrapes }: Pick<MonitoredWorld, 'scrapes'>,
+  name: string,
+  honorLabels = true,
+): Promise<readonly Firing[]> {
+  const groups = rules.groups.map((group) => ({
+    ...group,
+    rules: group.rules.filter(({ alert }) => alert === name),
+  }));
+  return (await evaluate({ rules: { groups }, queries: [], scrapes, honorLabels })).alerts;
+}
+
+/** All alerts that fired. */
+export async function allFirings(scrapes: readonly Scrape[]): Promise<readonly Firing[]> {
+  return (await evaluate({ rules, queries: [], scrapes, honorLabels: true })).alerts;
+}
+
+/**
+ * Tries each alert that the chart has with these values, by Prometheus' own engine.
+ *
+ * @param home - the namespace of what is scraped
+ */
+export function tryAlerts<Scene extends { readonly world: MonitoredWorld }>(
+  values: string,
+  home: string,
+  start: () => Promise<Scene>,
+  cases: Readonly<Record<string, Case<Scene>>>,
+): void {
+  beforeAll(async () => {
+    await findPrometheus();
+    const manifests = await render('--set', `metrics.prometheusRule.enabled=true,${values}`);
+    rules = manifests.find(({ kind }) => kind === 'PrometheusRule')?.spec as typeof rules;
+  }, BUILD_MS);
+
+  test('every alert is tried, and docs/alerts.md says what to do', async () => {
+    const names = rules.groups.flatMap((group) => group.rules.map(({ alert }) => alert));
+    expect(Object.keys(cases)).toEqual(names);
+    const runbook = await readFile(join(root, 'docs/alerts.md'), 'utf8');
+    for (const name of names) expect(runbook).toContain(`\n### ${name}\n`);
+  });
+
+  describe.each(Object.entries(cases))('%s', (name, { trouble, within, harmless, ...expected }) => {
+    test('fires, from the first event after a start on', async () => {
+      const scene = await start();
+      const { world } = scene;
+      const began = world.now;
+      await trouble(scene);
+      await world.advance(within - (world.now - began) / MINUTE_MS);
+      for (const honorLabels of [true, false]) {
+        const found = await firings(world, name, honorLabels);
+        const namespace = honorLabels ? {} : { namespace: home };
+        expect(found).toContainEqual({
+          name,
+          labels: { ...expected.labels, ...(expected.labels.namespace && namespace) },
+          annotations: {
+            summary: expect.stringContaining(expected.summary) as string,
+            description: expect.stringMatching(/^[^<>{}]+$/) as string,
+            runbook_url: `docs/alerts.md#${name.toLowerCase()}`,
+          },
+          from: expect.any(Number) as number,
+          until: world.scrapes.at(-1)?.at,
+        });
+        expect(Math.min(...found.map(({ from }) => from))).toBeGreaterThan(began);
+      }
+    });
+
+    test('is silent when it should be', async () => {
+      const scene = await start();
+      await harmless(scene);
+      await scene.world.advance(within + 5);
+      expect(await firings(scene.world, name)).toEqual([]);
+    });
+  });
+}
+
+/** Checks that each query of a dashboard, and of its variables, returns series, which have the labels of its legend. */
+export async function expectSeries(
+  file: string,
+  { scrapes }: MonitoredWorld,
+  isAsked: (panel: Pick<Panel, 'type'>) => boolean = () => true,
+): Promise<void> {
+  const text = await readFile(join(root, chart, 'files', file), 'utf8');
+  const { panels } = JSON.parse(text) as { panels: Panel[] };
+  expect(new Set(panels.map(({ id }) => id)).size).toBe(panels.length);
+  const variables = [...text.matchAll(/label_values\((.+), (\w+)\)/g)].map(
+    ([, metric = '', label = '']) => ({
+      type: 'variable',
+      targets: [{ expr: `group by (${label}) (${metric})`, legendFormat: `{{${label}}}` }],
+    }),
+  );
+  const targets = [...panels, ...variables].filter(isAsked).flatMap((one) => one.targets ?? []);
+  // As Grafana replaces the variables, where everything is selected and 15 s is the interval of scrapes.
+  const queries = targets.map(({ expr }) =>
+    expr.replaceAll('$__rate_interval', '1m').replaceAll(/\$(job|namespace|server)/g, '.*'),
+  );
+  expect(queries).not.toEqual([]);
+  for (const honorLabels of [true, false]) {
+    const found = await evaluate({ rules: { groups: [] }, queries, scrapes, honorLabels });
+    for (const [index, { expr, legendFormat }] of targets.entries()) {
+      const [series] = found.queries[index] ?? [];
+      const labels = [...legendFormat.matchAll(/\{\{(\w+)\}\}/g)].map(([, label]) => label);
+      expect(Object.keys(series ?? { missing: '' }).sort(), expr).toEqual(labels.sort());
+    }
+  }
+}

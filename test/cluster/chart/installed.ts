@@ -1,0 +1,132 @@
+import { execFile } from 'node:child_process';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { Program, eventually, type Finished } from '../../../harness/process/program.ts';
+import { kubeconfigFile, podOf } from '../../../harness/cluster/application.ts';
+import { findKubectl } from '../../../harness/cluster/binaries.ts';
+import { startCluster, type Cluster } from '../../../harness/cluster/server.ts';
+import { root, runHelm } from '../../../harness/helm/helm.ts';
+import type { Manifest } from '../../../harness/helm/manifests.ts';
+
+/** What the Prometheus Operator would bring along: any fields are good. */
+const FOREIGN_KINDS = ['ServiceMonitor', 'PodMonitor', 'PrometheusRule'];
+const FOREIGN_GROUP = 'monitoring.coreos.com';
+
+/**
+ * An API server of its own, as a chart installs what concerns the whole cluster. No controllers and no
+ * kubelet: what is installed stays as it was written, and what runs in Pods is run by the tests, with the
+ * tokens of those Pods.
+ */
+export class Site implements AsyncDisposable {
+  readonly cluster: Cluster;
+  readonly #directory: string;
+  /** Of all that can be listed. */
+  #kinds = '';
+
+  private constructor(cluster: Cluster, directory: string) {
+    this.cluster = cluster;
+    this.#directory = directory;
+  }
+
+  static async open(): Promise<Site> {
+    const cluster = await startCluster();
+    const site = new Site(cluster, await mkdtemp(join(tmpdir(), 'leasehold-chart-')));
+    await site.#addForeignKinds();
+    const kinds = await site.kubectl('api-resources', '--verbs=list', '-o', 'name');
+    site.#kinds = lines(kinds).join();
+    return site;
+  }
+
+  /** Helm, with nothing of the user's own. */
+  helm(...words: readonly string[]): Promise<string> {
+    return runHelm(words, {
+      KUBECONFIG: this.cluster.kubeconfigPath,
+      HELM_CACHE_HOME: join(this.#directory, 'cache'),
+      HELM_CONFIG_HOME: join(this.#directory, 'config'),
+      HELM_DATA_HOME: join(this.#directory, 'data'),
+    });
+  }
+
+  /** The real kubectl, as admin. */
+  kubectl(...words: readonly string[]): Promise<string> {
+    return this.#kubectl(words);
+  }
+
+  /** @param input - what it reads as the file `-` */
+  async #kubectl(words: readonly string[], input = ''): Promise<string> {
+    const env = { ...process.env, KUBECONFIG: this.cluster.kubeconfigPath };
+    const running = promisify(execFile)(await findKubectl(), words, { cwd: root, env });
+    running.child.stdin?.end(input);
+    return (await running).stdout;
+  }
+
+  /**
+   * Has the server check objects as if they were applied, and resolves with their names.
+   *
+   * @throws Error with its complaints, also of fields that it does not know
+   */
+  async dryRun(manifests: readonly Manifest[]): Promise<string[]> {
+    const how = ['--server-side', '--force-conflicts', '--dry-run=server', '--validate=strict'];
+    const list = { apiVersion: 'v1', kind: 'List', items: manifests };
+    const words = ['apply', ...how, '-o', 'name', '-f', '-'];
+    return lines(await this.#kubectl(words, JSON.stringify(list)));
+  }
+
+  /** Everything that the server keeps and that satisfies, as `kind namespace/name`. */
+  async list(selector: string): Promise<string[]> {
+    const line = '{.kind} {.metadata.namespace}/{.metadata.name}{"\\n"}';
+    const format = `jsonpath={range .items[*]}${line}{end}`;
+    const words = ['get', this.#kinds, '-A', '-l', selector, '-o', format];
+    return lines(await this.kubectl(...words)).sort();
+  }
+
+  /** A kubeconfig of a Pod that nobody runs, with the service account's token as the kubelet mounts it. */
+  async podKubeconfig(namespace: string, serviceAccount: string, name: string): Promise<string> {
+    return (await podOf(this.cluster, namespace, name, serviceAccount)).kubeconfig;
+  }
+
+  /** A kubeconfig of a person. */
+  async userKubeconfig(user: string): Promise<string> {
+    return kubeconfigFile(this.cluster, user, await this.cluster.clientCertificate(user));
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.cluster.stop();
+    await rm(this.#directory, { recursive: true });
+  }
+
+  async #addForeignKinds(): Promise<void> {
+    const anything = { type: 'object', 'x-kubernetes-preserve-unknown-fields': true };
+    for (const kind of FOREIGN_KINDS) {
+      const plural = `${kind.toLowerCase()}s`;
+      await this.cluster.expect('POST', '/apis/apiextensions.k8s.io/v1/customresourcedefinitions', {
+        metadata: { name: `${plural}.${FOREIGN_GROUP}` },
+        spec: {
+          group: FOREIGN_GROUP,
+          scope: 'Namespaced',
+          names: { kind, plural },
+          versions: [
+            { name: 'v1', served: true, storage: true, schema: { openAPIV3Schema: anything } },
+          ],
+        },
+      });
+    }
+    for (const kind of FOREIGN_KINDS) {
+      await eventually(`the kind ${kind}`, async () => {
+        const path = `/apis/${FOREIGN_GROUP}/v1/${kind.toLowerCase()}s`;
+        return (await this.cluster.request('GET', path)).status === 200;
+      });
+    }
+  }
+}
+
+function lines(text: string): string[] {
+  return text.split('\n').filter((line) => line !== '');
+}
+
+/** Runs the program to its end. */
+export function leasehold(kubeconfig: string, ...words: readonly string[]): Promise<Finished> {
+  return Program.start(words, { KUBECONFIG: kubeconfig }).finished;
+}

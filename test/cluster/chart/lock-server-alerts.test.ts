@@ -1,0 +1,122 @@
+import { test } from 'vitest';
+import { LIMITS } from '../../../src/lock-server/server/serve.ts';
+import { PARTITION_ANNOTATION } from '../../../src/lock-server/server/partition-term.ts';
+import { expectSeries, tryAlerts } from './alerts.ts';
+import { LockServerWorld, type MonitoredServer } from './lock-server-world.ts';
+
+interface Scene {
+  readonly world: LockServerWorld;
+  readonly servers: readonly [MonitoredServer, MonitoredServer];
+}
+
+async function start(): Promise<Scene> {
+  const world = new LockServerWorld();
+  const servers = [world.server('server-a'), world.server('server-b')] as const;
+  await world.advance(2);
+  return { world, servers };
+}
+
+/** An application that has a lock asks for it so many times more. */
+async function ask({ world: { cluster } }: Scene, times: number): Promise<void> {
+  const lock = cluster.process('app').leasehold.server('orders').lock('order-17');
+  await cluster.settled(lock.acquire());
+  for (let time = 0; time < times; time += 1) lock.acquire().catch(() => undefined);
+}
+
+/** Cuts an application that holds a lock off for so many seconds. */
+async function cutOff(scene: Scene, seconds: number): Promise<void> {
+  const { cluster } = scene.world;
+  const app = cluster.process('cut');
+  await cluster.settled(app.leasehold.server('orders').lock('order-17').acquire());
+  app.disconnect();
+  await cluster.advance(seconds * 1_000);
+  app.reconnect();
+}
+
+const labels = { namespace: 'shop', server: 'orders' };
+
+tryAlerts('operator.enabled=false,lockServers[0].name=orders', 'shop', start, {
+  LeaseholdServerAbsent: {
+    trouble: ({ servers }) => {
+      for (const server of servers) server.crash();
+    },
+    within: 4,
+    harmless: ({ servers: [server] }) => {
+      server.crash();
+    },
+    labels: { ...labels, severity: 'critical' },
+    summary: 'No lock server orders runs in shop',
+  },
+  LeaseholdServerUnowned: {
+    trouble: ({ world, servers: [server] }) => {
+      for (const { metadata } of world.cluster.handler.store.list('leases')) {
+        const { annotations = {} } = metadata;
+        if (PARTITION_ANNOTATION in annotations) {
+          Object.assign(annotations, { [PARTITION_ANNOTATION]: 'garbled' });
+        }
+      }
+      server.crash();
+    },
+    within: 4,
+    harmless: ({ world, servers: [server] }) => {
+      server.crash();
+      world.server('server-c');
+    },
+    labels: { ...labels, severity: 'critical' },
+    summary: 'of 16 parts of lock server orders in shop have no owner',
+  },
+  LeaseholdServerRecovering: {
+    // Clients of this one count for five minutes, and one with locks in all parts goes with it.
+    trouble: async ({ world }) => {
+      const slow = world.server('server-c', '120s');
+      await world.advance(2);
+      const app = world.cluster.process('app');
+      const locks = Array.from({ length: 100 }, (_, n) => `order-${String(n)}`);
+      const server = app.leasehold.server('orders');
+      await world.cluster.settled(Promise.all(locks.map((name) => server.lock(name).acquire())));
+      slow.crash();
+      app.disconnect();
+      await world.advance(2);
+    },
+    within: 9,
+    harmless: ({ servers: [server] }) => {
+      server.crash();
+    },
+    labels: { ...labels, severity: 'warning' },
+    summary: 'of 16 parts of lock server orders in shop grant nothing after a takeover',
+  },
+  LeaseholdServerLocksLost: {
+    trouble: (scene) => cutOff(scene, 30),
+    within: 1,
+    harmless: (scene) => cutOff(scene, 5),
+    labels: { ...labels, severity: 'warning' },
+    summary: '1 locks of lock server orders in shop were taken from silent processes',
+  },
+  LeaseholdServerRefuses: {
+    trouble: (scene) => ask(scene, LIMITS.ofClient),
+    within: 3,
+    harmless: (scene) => ask(scene, LIMITS.ofClient - 1),
+    labels: { ...labels, severity: 'warning' },
+    summary: 'Lock server orders in shop refuses requests or connections',
+  },
+  LeaseholdServerBusy: {
+    trouble: ({ servers: [server] }) => {
+      server.load = 0.95;
+    },
+    within: 16,
+    harmless: async ({ world, servers: [server] }) => {
+      server.load = 0.95;
+      await world.advance(5);
+      server.load = 0.7;
+    },
+    labels: { ...labels, severity: 'warning' },
+    summary: 'A lock server orders in shop is busy for 95% of the time',
+  },
+});
+
+test('every panel of the dashboard shows something', async () => {
+  const scene = await start();
+  await ask(scene, 1);
+  await scene.world.advance(3);
+  await expectSeries('lock-server-dashboard.json', scene.world);
+});

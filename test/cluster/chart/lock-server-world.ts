@@ -1,0 +1,66 @@
+import { ServerMetrics } from '../../../src/cli/lock-server/metrics.ts';
+import { TestCluster, type TestProcess } from '../../../src/testing/index.ts';
+import type { Scrape } from './prometheus.ts';
+
+/** The default of the chart. */
+const SCRAPE_EVERY_MS = 30_000;
+const EPOCH = Date.UTC(2026, 0, 1);
+
+/** A lock server in a Pod that Prometheus scrapes. */
+export interface MonitoredServer {
+  readonly process: TestProcess;
+  /** The part of the time in which it computes. */
+  load: number;
+  crash(): void;
+}
+
+/** A cluster in virtual time, with lock servers that Prometheus scrapes. */
+export class LockServerWorld {
+  readonly cluster = new TestCluster();
+  readonly scrapes: Scrape[] = [];
+  readonly #scraped = new Map<string, () => Promise<string>>();
+  #elapsed = 0;
+
+  get now(): number {
+    return EPOCH + this.#elapsed;
+  }
+
+  server(pod: string, ttl = '5s'): MonitoredServer {
+    let busy = 0;
+    let askedAt = this.#elapsed;
+    const metrics = new ServerMetrics('orders', () => {
+      busy += ((this.#elapsed - askedAt) / 1_000) * server.load;
+      askedAt = this.#elapsed;
+      return busy;
+    });
+    const process = this.cluster.process(pod, { ttl, onEvent: metrics.observe });
+    const onReady = (host: ServerMetrics['host']): void => void (metrics.host = host);
+    void process.leasehold.serve('orders', { signal: new AbortController().signal, onReady });
+    const server: MonitoredServer = {
+      process,
+      load: 0.1,
+      crash: () => {
+        process.crash();
+        this.#scraped.delete(pod);
+      },
+    };
+    this.#scraped.set(pod, () => metrics.registry.metrics());
+    return server;
+  }
+
+  async advance(minutes: number): Promise<void> {
+    for (const until = this.#elapsed + minutes * 60_000; this.#elapsed < until;) {
+      await this.cluster.advance(SCRAPE_EVERY_MS);
+      this.#elapsed += SCRAPE_EVERY_MS;
+      await this.#scrape();
+    }
+  }
+
+  async #scrape(): Promise<void> {
+    for (const pod of ['server-a', 'server-b', 'server-c']) {
+      const target = { namespace: 'shop', job: 'leasehold/leasehold-servers', pod, instance: pod };
+      const text = (await this.#scraped.get(pod)?.()) ?? '';
+      this.scrapes.push({ at: this.now, target, text });
+    }
+  }
+}

@@ -1,0 +1,125 @@
+import type { Outcome } from '../../../src/kube/outcome.ts';
+import {
+  codeOf,
+  ELECTION,
+  ELECTION_TIMES,
+  verbOf,
+} from '../../../src/operator/run-operator.ts';
+import { Metrics } from '../../../src/operator/metrics.ts';
+import { Operator } from '../../../src/operator/operator.ts';
+import type { DirectRequests } from '../../../src/testing/virtual/direct-requests.ts';
+import { wallOf, type Host } from '../../../src/testing/virtual/host.ts';
+import { OperatorWorld } from '../../standalone/unit/operator-world.ts';
+import type { Scrape } from './prometheus.ts';
+
+/** The default of the chart. */
+const SCRAPE_EVERY_MS = 30_000;
+
+/** A replica of the operator: the parts of `src/operator/run-operator.ts` that have to do with metrics. */
+export interface Replica {
+  readonly pod: string;
+  readonly host: Host;
+  readonly requests: DirectRequests;
+  readonly metrics: Metrics;
+  /** Resigns and exits. */
+  readonly stop: () => void;
+  /** The status with which the API server refuses a request, if it does. */
+  refuse?: (verb: string) => number | undefined;
+}
+
+/** A cluster in virtual time, with replicas of the operator that Prometheus scrapes. */
+export class MonitoredWorld extends OperatorWorld {
+  readonly scrapes: Scrape[] = [];
+  readonly #replicas = new Map<string, { metrics: Metrics; host: Host; isOver: boolean }>();
+
+  constructor() {
+    super();
+    this.#scrape();
+  }
+
+  get now(): number {
+    return wallOf(this.time);
+  }
+
+  advance(minutes: number): Promise<void> {
+    return this.time.advance(minutes * 60_000);
+  }
+
+  /** Starts a replica in a Pod of its own. */
+  replica(pod: string): Replica {
+    const { host, requests, leasehold } = this.process(pod, '');
+    const metrics = new Metrics(host);
+    const stopping = new AbortController();
+    const scraped = { metrics, host, isOver: false };
+    const replica: Replica = {
+      ...{ pod, host, requests, metrics },
+      stop: () => {
+        stopping.abort();
+        scraped.isOver = true;
+      },
+    };
+    count(replica);
+    const operator = new Operator({
+      requests,
+      clock: host,
+      // Every pause is as long as it can be, as alerts have to wait for the next try.
+      random: () => 0.999,
+      report: (report) => metrics.report(report),
+      namespaces: undefined,
+      stuckAfter: 20,
+    });
+    metrics.observe(operator);
+    void operator.watch(stopping.signal);
+    const lead = async ({ signal }: { signal: AbortSignal }): Promise<void> => {
+      metrics.leads(true);
+      try {
+        await operator.lead(signal);
+      } finally {
+        metrics.leads(false);
+      }
+    };
+    void leasehold.election(ELECTION, ELECTION_TIMES).run(lead, { signal: stopping.signal });
+    this.#replicas.set(pod, scraped);
+    return replica;
+  }
+
+  #scrape(): void {
+    const at = this.now;
+    let number = 0;
+    for (const [pod, { metrics, host, isOver }] of this.#replicas) {
+      number += 1;
+      const target = {
+        namespace: 'leasehold',
+        job: 'leasehold-operator',
+        pod,
+        instance: `10.0.0.${String(number)}:8080`,
+      };
+      const answers = !isOver && host.state === 'running';
+      void (answers ? metrics.registry.metrics() : Promise.resolve('')).then((text) => {
+        this.scrapes.push({ at, target, text });
+      });
+    }
+    this.time.schedule(SCRAPE_EVERY_MS, () => this.#scrape());
+  }
+}
+
+/** Counts requests as the operator does, and refuses those that the test wants refused. */
+function count(replica: Pick<Replica, 'requests' | 'metrics' | 'refuse'>): void {
+  const { requests, metrics } = replica;
+  const send = requests.request.bind(requests);
+  const open = requests.openWatch.bind(requests);
+  const answer = async <T>(verb: string, ask: () => Promise<Outcome<T>>): Promise<Outcome<T>> => {
+    const status = replica.refuse?.(verb);
+    const outcome = status === undefined ? await ask() : refusal(status);
+    metrics.countRequest(verb, codeOf(outcome));
+    return outcome;
+  };
+  requests.request = (request) => answer(verbOf(request), () => send(request));
+  requests.openWatch = (...words) => answer('watch', () => open(...words));
+}
+
+function refusal(status: number): Outcome<never> {
+  const more = { status, retryAfter: undefined };
+  if (status >= 500) return { kind: 'unknown', sent: true, error: new Error('refused'), ...more };
+  return { kind: 'refused', reason: '', message: 'refused', causes: [], ...more };
+}

@@ -1,0 +1,361 @@
+import { describe, expect, test } from 'vitest';
+import { HOLDER_PREFIX } from '../../../src/protocol/record.ts';
+import { wallOf } from '../../../src/testing/virtual/host.ts';
+import type { TestPod } from '../../standalone/unit/operator-world.ts';
+import { allFirings, expectSeries, firings, tryAlerts } from './alerts.ts';
+import { MonitoredWorld, type Replica } from './monitored.ts';
+
+const MINUTE_MS = 60_000;
+/** The first scrapes of an operator that has just started. */
+const START_MS = 90_000;
+/** The longest time between two sweeps of the operator. */
+const SWEEP_MS = 330_000;
+
+/** A cluster whose operator has just started. */
+interface Scene {
+  readonly world: MonitoredWorld;
+  readonly leader: Replica;
+  readonly standby: Replica;
+}
+
+async function start(): Promise<Scene> {
+  const world = new MonitoredWorld();
+  const leader = world.replica('operator-a');
+  await world.time.advance(1_000);
+  const standby = world.replica('operator-b');
+  await world.time.advance(START_MS);
+  return { world, leader, standby };
+}
+
+type Happening = (scene: Scene) => unknown;
+
+/** Something that is over after so many minutes. */
+function briefly(
+  minutes: number,
+  begin: Happening,
+  end: Happening,
+): (scene: Scene) => Promise<void> {
+  return async (scene) => {
+    await begin(scene);
+    await scene.world.advance(minutes);
+    await end(scene);
+  };
+}
+
+function refusing(refused: string, status?: number): (scene: Scene) => void {
+  return ({ leader, standby }) => {
+    leader.refuse = standby.refuse = (verb) => (verb === refused ? status : undefined);
+  };
+}
+
+function cut(isCut: boolean): (scene: Scene) => void {
+  return ({ leader, standby }) => {
+    leader.host.cut = standby.host.cut = isCut;
+  };
+}
+
+function stopAll({ leader, standby }: Scene): void {
+  leader.stop();
+  standby.stop();
+}
+
+/** Processes with a lock each. */
+async function holders({ world }: Scene, count: number, app = 'app'): Promise<TestPod[]> {
+  const pods: TestPod[] = [];
+  for (let number = 0; number < count; number += 1) {
+    const pod = await world.pod(`${app}-${String(number)}`);
+    await world.time.settled(pod.leasehold.lock(pod.name).acquire());
+    pods.push(pod);
+  }
+  await world.time.advance(5_000);
+  return pods;
+}
+
+async function killed(scene: Scene, count: number, app?: string): Promise<void> {
+  for (const pod of await holders(scene, count, app)) {
+    scene.world.crash(pod);
+    await scene.world.reportEnd(pod);
+  }
+}
+
+/** Somebody waits for a lock for so many minutes, and gets it. */
+async function wait({ world }: Scene, count: number): Promise<void> {
+  const { holder, next } = await world.holderAndWaiter(count * MINUTE_MS);
+  await world.time.settled(holder.leasehold.close());
+  await world.time.settled(next);
+}
+
+/** A holder dies, and its kubelet reports that so much later. */
+async function reportedLate({ world }: Scene, seconds: number): Promise<void> {
+  const { holder, next } = await world.holderAndWaiter();
+  world.crash(holder);
+  const finishedAt = new Date(wallOf(world.time)).toISOString().replace(/\.\d+Z$/, 'Z');
+  await world.time.advance(seconds * 1_000);
+  await world.reportEnd(holder, { finishedAt });
+  await world.time.settled(next);
+}
+
+/** A process that runs a job each minute, from its second tick on. */
+async function hire({ world }: Scene, work: () => unknown): Promise<TestPod> {
+  const worker = world.process('worker', '');
+  void worker.leasehold.job('report', { every: '1m', atMost: '30s' }).run(work);
+  await world.time.advance(2 * MINUTE_MS);
+  return worker;
+}
+
+function fail(): never {
+  throw new Error('no paper');
+}
+
+function damagedLock({ world }: Scene): Promise<void> {
+  const annotations = { [`${HOLDER_PREFIX}0a-1`]: 'garbled' };
+  const labels = { 'leasehold.dev/role': 'lock' };
+  return world.createLease({ metadata: { name: 'damaged', labels, annotations } });
+}
+
+const OF_OPERATOR = { namespace: 'leasehold', job: 'leasehold-operator' };
+const OF_LOCKS = { namespace: 'default', lock_namespace: 'default' };
+
+tryAlerts('operator.enabled=true', 'leasehold', start, {
+  LeaseholdOperatorAbsent: {
+    trouble: stopAll,
+    within: 6,
+    harmless: briefly(4, stopAll, ({ world }) => world.replica('operator-c')),
+    labels: { severity: 'warning' },
+    summary: 'No metrics of the leasehold operator',
+  },
+  LeaseholdOperatorNoLeader: {
+    trouble: async (scene) => {
+      const { world } = scene;
+      const other = world.process('other', '').leasehold.election('leasehold-operator');
+      void other.run(() => new Promise(() => undefined));
+      stopAll(scene);
+      await world.time.advance(10_000);
+      world.replica('operator-c');
+    },
+    within: 4,
+    harmless: ({ world, leader }) => {
+      world.crash(leader);
+    },
+    labels: { ...OF_OPERATOR, severity: 'warning' },
+    summary: 'No replica of the leasehold operator in leasehold leads',
+  },
+  LeaseholdOperatorTwoLeaders: {
+    trouble: ({ standby }) => {
+      standby.metrics.leads(true);
+    },
+    within: 6,
+    harmless: briefly(
+      1,
+      ({ leader }) => leader.host.pause(),
+      ({ leader }) => leader.host.resume(),
+    ),
+    labels: { ...OF_OPERATOR, severity: 'info' },
+    summary: 'Two replicas of the leasehold operator in leasehold think that they lead',
+  },
+  LeaseholdOperatorForbidden: {
+    trouble: refusing('watch', 403),
+    within: 20,
+    harmless: briefly(10, refusing('watch', 403), refusing('watch')),
+    labels: { ...OF_OPERATOR, severity: 'warning', verb: 'watch', code: '403' },
+    summary: 'The API server refuses requests of the leasehold operator (watch, 403)',
+  },
+  LeaseholdOperatorApiErrors: {
+    trouble: cut(true),
+    within: 17,
+    harmless: briefly(8, cut(true), cut(false)),
+    labels: { ...OF_OPERATOR, severity: 'warning' },
+    summary: '100% of the requests of the leasehold operator fail',
+  },
+  LeaseholdOperatorFailing: {
+    // The next sweep begins within five and a half minutes.
+    trouble: refusing('list', 500),
+    within: 24,
+    harmless: briefly(12, refusing('list', 500), refusing('list')),
+    labels: { ...OF_OPERATOR, severity: 'warning' },
+    summary: 'The leasehold operator tries the same again and again',
+  },
+  LeaseholdOperatorDeaf: {
+    trouble: ({ standby }) => {
+      standby.host.cut = true;
+    },
+    within: 16,
+    // Nothing happens, so the watches are silent.
+    harmless: () => undefined,
+    labels: {
+      ...OF_OPERATOR,
+      ...{ severity: 'warning', resource: 'leases' },
+      ...{ pod: 'operator-b', instance: '10.0.0.2:8080' },
+    },
+    summary: 'Replica operator-b of the leasehold operator has not heard of leases for 15m',
+  },
+  LeaseholdLockUnreadable: {
+    trouble: damagedLock,
+    within: 6,
+    harmless: briefly(4, damagedLock, ({ world }) => world.deleteLease('damaged')),
+    labels: { severity: 'critical', ...OF_LOCKS },
+    summary: 'Locks in default with a holder that cannot be read: 1',
+  },
+  LeaseholdQueueStuck: {
+    trouble: async ({ world }) => {
+      await world.holderAndWaiter();
+    },
+    within: 11,
+    harmless: (scene) => wait(scene, 9),
+    labels: { severity: 'warning', lock: 'held', ...OF_LOCKS },
+    summary: 'Queues in default that do not move, for locks that are held: 1',
+  },
+  LeaseholdLocksStolen: {
+    trouble: async ({ world }) => {
+      await world.holderAndWaiter();
+      await world.deleteLease('invoices');
+    },
+    within: 1,
+    harmless: async ({ world }) => {
+      const { holder, next } = await world.holderAndWaiter();
+      world.crash(holder);
+      await world.time.settled(next);
+    },
+    labels: { ...OF_OPERATOR, severity: 'warning' },
+    summary: 'Somebody has taken locks from their holders',
+  },
+  LeaseholdWaitsLong: {
+    trouble: (scene) => wait(scene, 11),
+    within: 28,
+    harmless: (scene) => wait(scene, 9),
+    labels: { severity: 'info', ...OF_LOCKS },
+    summary: 'One in ten waits over ten minutes for a lock in default',
+  },
+  LeaseholdJobTrouble: {
+    trouble: async (scene) => {
+      const worker = await hire(scene, () => undefined);
+      scene.world.crash(worker);
+    },
+    within: 20,
+    harmless: async (scene) => {
+      const worker = await hire(scene, () => undefined);
+      scene.world.crash(worker);
+      await scene.world.advance(12);
+      await hire(scene, () => undefined);
+    },
+    labels: { severity: 'warning', trouble: 'late', ...OF_LOCKS },
+    summary: 'A scheduled job in default is late',
+  },
+  LeaseholdSessionsSilent: {
+    trouble: async (scene) => {
+      for (const pod of await holders(scene, 1)) scene.world.crash(pod);
+    },
+    within: 27,
+    // The process has no Pod. As it has been silent for less than 2 ttl at the first sweep, the third one revokes it.
+    harmless: async (scene) => {
+      const { world } = scene;
+      const alone = world.process('alone', '');
+      await world.time.settled(alone.leasehold.lock('invoices').acquire());
+      await world.time.advance(SWEEP_MS - START_MS - 20_000);
+      world.crash(alone);
+    },
+    labels: { ...OF_OPERATOR, severity: 'warning' },
+    summary: 'Processes that do not renew their sessions, though their Pods are still there: 1',
+  },
+  LeaseholdHoldersDie: {
+    // Meanwhile the leader restarts in its Pod, so its counters begin again, and the other replica leads.
+    trouble: async (scene) => {
+      await killed(scene, 11);
+      await scene.world.advance(1);
+      scene.leader.stop();
+      scene.world.replica('operator-a');
+      await killed(scene, 10, 'other');
+    },
+    within: 3,
+    harmless: async (scene) => {
+      await scene.world.advance(5);
+      await killed(scene, 20);
+    },
+    labels: { ...OF_OPERATOR, severity: 'info' },
+    summary: '21 processes ended without giving up their sessions in 15 minutes',
+  },
+  LeaseholdReclaimSlow: {
+    trouble: (scene) => reportedLate(scene, 8),
+    within: 17,
+    harmless: (scene) => reportedLate(scene, 2),
+    labels: { ...OF_OPERATOR, severity: 'info' },
+    summary: 'One in ten locks of dead processes waits over 5 s for its next holder',
+  },
+});
+
+describe('a job that', () => {
+  const troubles = async (scene: Scene): Promise<unknown[]> => {
+    const found = await firings(scene.world, 'LeaseholdJobTrouble');
+    return found.map(({ labels }) => labels.trouble);
+  };
+  test('fails each time is told of, and one that fails now and then is not', async () => {
+    const [always, sometimes] = [await start(), await start()];
+    await hire(always, fail);
+    let runs = 0;
+    await hire(sometimes, () => ((runs += 1) % 5 === 0 ? undefined : fail()));
+    await always.world.advance(20);
+    await sometimes.world.advance(60);
+    expect(await troubles(always)).toEqual(['failing']);
+    expect(await troubles(sometimes)).toEqual([]);
+  });
+
+  test('has skipped its ticks for two days, as it is paused, is told of', async () => {
+    const scene = await start();
+    const twoDaysMs = 2 * 24 * 60 * MINUTE_MS;
+    const since = new Date(wallOf(scene.world.time) - twoDaysMs + 10 * MINUTE_MS).toISOString();
+    const last = { tick: since, began: since, process: 'a', session: 'a', outcome: 'done' };
+    const annotations = {
+      'schedule.leasehold.dev/plan': '{"v":1,"everyMs":60000,"atMostMs":1000,"atLeastMs":0}',
+      'schedule.leasehold.dev/last': JSON.stringify({ v: 1, ...last }),
+      'schedule.leasehold.dev/paused': JSON.stringify({ v: 1, since }),
+    };
+    const metadata = { name: 'report', labels: { 'leasehold.dev/role': 'state' }, annotations };
+    await scene.world.createLease({ metadata });
+    await scene.world.advance(20);
+    expect(await troubles(scene)).toEqual([]);
+    await scene.world.advance(10);
+    expect(await troubles(scene)).toEqual(['paused']);
+  });
+});
+
+test('the last count of a former leader does not matter, also where Prometheus adds no label pod', async () => {
+  const scene = await start();
+  const { world, leader } = scene;
+  const [pod] = await holders(scene, 1);
+  if (!pod) return;
+  world.crash(pod);
+  await scene.world.advance(6);
+  expect(await leader.metrics.registry.metrics()).toContain(
+    'leasehold_sessions{state="silent"} 1\n',
+  );
+  leader.host.cut = true;
+  await scene.world.advance(1);
+  leader.host.cut = false;
+  await world.reportEnd(pod);
+  await scene.world.advance(30);
+  expect(await leader.metrics.registry.metrics()).toContain(
+    'leasehold_sessions{state="silent"} 1\n',
+  );
+  const scrapes = world.scrapes.map(({ target: { pod: _, ...target }, ...scrape }) => {
+    return { ...scrape, target };
+  });
+  expect(await allFirings(scrapes)).toEqual([]);
+});
+
+describe('the dashboard', () => {
+  test('shows something in every panel', async () => {
+    const scene = await start();
+    await killed(scene, 1);
+    await reportedLate(scene, 1);
+    const late = await scene.world.pod('late');
+    void late.leasehold.lock('invoices').acquire();
+    await hire(scene, fail);
+    await scene.world.advance(7);
+    await expectSeries('dashboard.json', scene.world);
+  });
+
+  test('shows numbers where there is no lock', async () => {
+    const { world } = await start();
+    await expectSeries('dashboard.json', world, ({ type }) => type === 'stat');
+  });
+});

@@ -1,0 +1,183 @@
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { load } from 'js-yaml';
+import { describe, expect, test } from 'vitest';
+import { manifestsOf } from '../../../harness/docs/manifests.ts';
+import { useTools } from './fixture.ts';
+import { chart, render, root, runHelm, template } from '../../../harness/helm/helm.ts';
+import { EVERYTHING, LOCK_SERVERS, byName, find, type Manifest } from '../../../harness/helm/manifests.ts';
+
+useTools();
+
+describe('what is rendered', () => {
+  // That of the defaults is in `deploy`.
+  test.each(['everything', 'free', 'lock-servers'])(
+    'has the values of %s.yaml where they belong',
+    async (name) => {
+      const manifests = await render('-f', `test/cluster/chart/${name}.yaml`);
+      const text = await readFile(join(root, `test/cluster/chart/expected/${name}.yaml`), 'utf8');
+      for (const [object, expected] of Object.entries(load(text) as Record<string, object>)) {
+        const [kind = '', called = ''] = object.split(' ');
+        expect(find(manifests, kind, called), object).toMatchObject(expected);
+      }
+    },
+  );
+
+  test('alerts point to the runbook that the values name', async () => {
+    const { spec } = find(await render(...EVERYTHING), 'PrometheusRule', 'leasehold-operator');
+    const runbook = 'https://docs.example.com/leasehold/alerts#leaseholdoperatorabsent';
+    expect(JSON.stringify(spec)).toContain(runbook);
+  });
+
+  test('has the labels that all charts have, and the namespace of the release', async () => {
+    for (const { kind, metadata } of await render(...EVERYTHING, ...LOCK_SERVERS)) {
+      if (kind === 'Lease') continue;
+      expect({ kind, ...metadata.labels }).toMatchObject({
+        'app.kubernetes.io/name': 'leasehold',
+        'app.kubernetes.io/instance': 'leasehold',
+        'app.kubernetes.io/version': expect.stringMatching(/^\d+\./) as string,
+        'app.kubernetes.io/managed-by': 'Helm',
+        'app.kubernetes.io/component': expect.stringMatching(/./) as string,
+      });
+    }
+  });
+
+  test("the election's Lease has labels that no upgrade changes: the guard refuses edits of a held one", async () => {
+    const { metadata } = find(await render(...EVERYTHING), 'Lease', 'leasehold-operator');
+    expect(metadata.labels).toEqual({
+      'app.kubernetes.io/name': 'leasehold',
+      'app.kubernetes.io/instance': 'leasehold',
+      'app.kubernetes.io/component': 'operator',
+    });
+  });
+
+  test('the Lease can be left out, for Argo CD', async () => {
+    const manifests = await render('--set', 'operator.createLease=false');
+    expect(manifests.map(({ kind }) => kind)).not.toContain('Lease');
+  });
+
+  test('roles and bindings can be left to others', async () => {
+    const manifests = await render('--set', 'rbac.create=false');
+    const kinds = manifests.map(({ kind }) => kind);
+    expect(kinds.filter((kind) => /Role|Binding/.test(kind))).toEqual([]);
+    expect(kinds).toContain('ServiceAccount');
+    // It has no role to bind.
+    expect(kinds).not.toContain('Pod');
+  });
+
+  test('a release of another name brings it along', async () => {
+    const names = (await template('blue', chart, ['-n', 'x'])).map((each) => each.metadata.name);
+    expect(names).toContain('blue-leasehold-application');
+    expect(names).toContain('blue-leasehold-operator');
+  });
+
+  test('releases of one name in two namespaces share roles that stay, and nothing else', async () => {
+    const values = ['--set', 'flowControl.enabled=true,metrics.serviceMonitor.enabled=true'];
+    const more = ['--set', 'metrics.serviceMonitor.namespace=monitoring'];
+    const [one = [], two = []] = await Promise.all(
+      ['one', 'two'].map((namespace) => render('-n', namespace, ...values, ...more)),
+    );
+    const key = ({ kind, metadata }: Manifest): string =>
+      `${kind} ${metadata.namespace ?? ''} ${metadata.name}`;
+    const shared = one.filter((each) => two.some((other) => key(other) === key(each)));
+    expect(shared.map(key)).toEqual(
+      ['application', 'viewer', 'repair'].map((role) => `ClusterRole  leasehold-${role}`),
+    );
+    for (const { metadata } of shared) {
+      expect(metadata.annotations).toEqual({
+        'helm.sh/resource-policy': 'keep',
+        'argocd.argoproj.io/sync-options': 'Prune=false,Delete=false',
+      });
+    }
+  });
+
+  test('the dashboard is the file', async () => {
+    const manifests = await render(...EVERYTHING);
+    const { data } = find(manifests, 'ConfigMap', 'leasehold-dashboard');
+    const file = await readFile(join(root, chart, 'files/dashboard.json'), 'utf8');
+    expect(data?.['leasehold.json']?.trim()).toBe(file.trim());
+  });
+
+  test('with namespaces alone there is nothing of the whole cluster', async () => {
+    const manifests = await render(
+      '--set',
+      'operator.namespaces={billing},rbac.roles=false,operator.priorityClass.create=false',
+    );
+    const unplaced = manifests.filter(({ metadata }) => metadata.namespace === undefined);
+    expect(unplaced).toEqual([]);
+  });
+
+  test('without the operator there are roles only', async () => {
+    const kinds = new Set(
+      (await render('--set', 'test=false,operator.enabled=false')).map(({ kind }) => kind),
+    );
+    expect([...kinds]).toEqual(['ClusterRole']);
+  });
+
+  test('lock servers do not need the operator', async () => {
+    const alone = ['--set', 'test=false,rbac.roles=false,operator.enabled=false'];
+    const names = (await render(...LOCK_SERVERS, ...alone)).map(({ kind, metadata }) => {
+      return `${kind} ${metadata.namespace ?? ''} ${metadata.name}`;
+    });
+    expect(names).toContain('Deployment leasehold leasehold-server-orders');
+    expect(names).toContain('Deployment shop leasehold-server-users');
+    expect(names).toContain('PrometheusRule leasehold leasehold-operator');
+    expect(names.filter((name) => !/-server|PrometheusRule|users$/.test(name))).toEqual([]);
+  });
+
+  test('helm test --logs finds a Pod of the name of each hook, which stays', async () => {
+    const hooks = (await render()).filter(
+      ({ metadata }) => metadata.annotations?.['helm.sh/hook'] !== undefined,
+    );
+    expect(hooks.map(({ kind, metadata }) => [kind, metadata.name])).toEqual([
+      ['Pod', 'leasehold-test'],
+    ]);
+    expect(hooks[0]?.metadata.annotations).toEqual({
+      'helm.sh/hook': 'test',
+      'helm.sh/hook-delete-policy': 'before-hook-creation',
+    });
+  });
+
+  test('the version is that of the package', async () => {
+    const { version } = JSON.parse(await readFile(join(root, 'package.json'), 'utf8')) as {
+      version: string;
+    };
+    const shown = await runHelm(['show', 'chart', chart]);
+    expect(shown).toContain(`\nversion: ${version}\n`);
+    expect(shown).toContain(`appVersion: ${version}\n`);
+  });
+});
+
+describe('the guard of the chart', () => {
+  const mutating = 'admissionregistration.k8s.io/v1/MutatingAdmissionPolicy';
+  test.each([
+    ['deploy/guard', ['guard'], []],
+    ['deploy/guard-1.36 where that works', ['guard', 'guard-1.36'], ['--api-versions', mutating]],
+    ['deploy/guard-1.36 on request', ['guard', 'guard-1.36'], ['--set', 'guard.mutating=true']],
+    [
+      'deploy/guard where the other is not wanted',
+      ['guard'],
+      ['--set', 'guard.mutating=false', '--api-versions', mutating],
+    ],
+  ])('is that of %s', async (_, directories, options) => {
+    const applied = new Map<string, Manifest>();
+    for (const manifest of manifestsOf(...directories.map((name) => `deploy/${name}/*.yaml`))) {
+      applied.set(`${manifest.kind} ${manifest.metadata.name}`, manifest);
+    }
+    const rendered = (await render('--set', 'guard.enabled=true', ...options)).filter(
+      ({ metadata }) => metadata.labels?.['app.kubernetes.io/component'] === 'guard',
+    );
+    const expected = [...applied.values()].map(withoutLabels);
+    expect(byName(rendered.map(withoutLabels))).toEqual(byName(expected));
+    expect(rendered.length).toBeGreaterThan(8);
+  });
+
+  test('is not there unless it is asked for', async () => {
+    expect((await render()).map(({ kind }) => kind)).not.toContain('ValidatingAdmissionPolicy');
+  });
+});
+
+function withoutLabels(manifest: Manifest): Manifest {
+  const { labels: _, ...metadata } = manifest.metadata;
+  return { ...manifest, metadata };
+}

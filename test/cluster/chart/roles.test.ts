@@ -1,0 +1,76 @@
+import { describe, expect, test } from 'vitest';
+import type { Outcome } from '../../../src/kube/outcome.ts';
+import type { KubeRequest, Requests } from '../../../src/kube/transport/transport.ts';
+import { checkOperatorPermissions } from '../../../src/operator/run-operator.ts';
+import type { PolicyRule } from '../../../harness/cluster/objects.ts';
+import { useTools } from './fixture.ts';
+import { render } from '../../../harness/helm/helm.ts';
+import { find } from '../../../harness/helm/manifests.ts';
+
+/** What it does without, if it has to: its proof is not believed by a guard, and Events are not counted. */
+const OPTIONAL = ['coordination.k8s.io leases settle', ' events patch'];
+
+useTools();
+
+describe('the roles of the operator', () => {
+  test.each([
+    ['what it asks for at the start', false],
+    ['more where it labels the Pods of leaders', true],
+  ])('are %s, and what it does without if it has to', async (_, leaderLabel) => {
+    const manifests = await render('--set', `operator.leaderLabel=${String(leaderLabel)}`);
+    const asked = await permissionsAsked(undefined, leaderLabel);
+    const { rules } = find(manifests, 'ClusterRole', 'leasehold-operator');
+    expect(permissionsOf(rules)).toEqual([...asked(''), ...OPTIONAL].sort());
+    const own = find(manifests, 'Role', 'leasehold-operator-election');
+    expect(own.metadata.namespace).toBe('leasehold');
+    expect(permissionsOf(own.rules)).toEqual(asked('leasehold'));
+  });
+
+  test('are in its namespaces only, where it has some', async () => {
+    const manifests = await render('--set', 'operator.namespaces={billing,shop}');
+    const roles = manifests.filter(
+      ({ kind, metadata }) => kind === 'Role' && metadata.name === 'leasehold-operator',
+    );
+    expect(roles.map(({ metadata }) => metadata.namespace)).toEqual(['billing', 'shop']);
+    const asked = await permissionsAsked(['billing', 'shop']);
+    for (const { metadata, rules } of roles) {
+      const here = asked(metadata.namespace ?? '');
+      expect(permissionsOf(rules)).toEqual([...here, ...OPTIONAL].sort());
+    }
+    const bindings = manifests.filter(({ kind }) => kind === 'ClusterRoleBinding');
+    expect(bindings).toEqual([]);
+  });
+});
+
+/** What the operator has the API server review when it starts, by the namespace: '' for all. */
+async function permissionsAsked(
+  namespaces: readonly string[] | undefined,
+  leaderLabel = false,
+): Promise<(namespace: string) => string[]> {
+  const asked: (readonly [string, string])[] = [];
+  const requests: Requests = {
+    request<T>({ body }: KubeRequest): Promise<Outcome<T>> {
+      const { spec } = body as {
+        spec: { resourceAttributes: Readonly<Record<string, string | undefined>> };
+      };
+      const { namespace = '', group = '', resource = '', verb = '' } = spec.resourceAttributes;
+      asked.push([namespace, `${group} ${resource} ${verb}`]);
+      const answer = { kind: 'done', body: { status: { allowed: true } }, serverTime: undefined };
+      return Promise.resolve(answer as Outcome<T>);
+    },
+    openWatch: () => Promise.reject(new Error('a review is no watch')),
+    close: () => undefined,
+  };
+  await checkOperatorPermissions(requests, namespaces, 'leasehold', { leaderLabel });
+  return (namespace) =>
+    asked.flatMap(([where, what]) => (where === namespace ? [what] : [])).sort();
+}
+
+function permissionsOf(rules: readonly PolicyRule[] = []): string[] {
+  const all = rules.flatMap(({ apiGroups, resources, verbs }) =>
+    apiGroups.flatMap((group) =>
+      resources.flatMap((resource) => verbs.map((verb) => `${group} ${resource} ${verb}`)),
+    ),
+  );
+  return all.sort();
+}

@@ -1,0 +1,82 @@
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+import { beforeAll, expect, test } from 'vitest';
+import { useDirectory } from '../../support/directory.ts';
+import { Program, eventually } from '../../../harness/process/program.ts';
+import { findKubectl } from '../../../harness/cluster/binaries.ts';
+import { useTools } from './fixture.ts';
+import { chart, root } from '../../../harness/helm/helm.ts';
+import { Site } from './installed.ts';
+
+const run = promisify(execFile);
+
+const directory = useDirectory();
+let site: Site;
+
+useTools();
+
+beforeAll(async () => {
+  site = await Site.open();
+  return () => site[Symbol.asyncDispose]();
+});
+
+test.each(['ecec1ab3', '22013ae2'])(
+  'an upgrade from the chart of %s takes no permission from anybody, not for a moment',
+  async (commit) => {
+    const release = `leasehold-${commit}`;
+    const [home, billing] = [`home-${commit}`, `billing-${commit}`];
+    await site.cluster.createNamespace(home);
+    await site.cluster.createNamespace(billing);
+    const application = `rbac.applications[0].namespace=${billing},rbac.applications[0].serviceAccounts={worker}`;
+    const install = ['install', release, await chartOf(commit), '-n', home, '--set', application];
+    await site.helm(...install);
+    // As the manual of that version says.
+    const bind = ['create', 'rolebinding', 'cron', `--clusterrole=${release}-application`];
+    await site.kubectl(...bind, `--serviceaccount=${billing}:cron`, '-n', billing);
+
+    const watched = await Promise.all(
+      ['clusterroles', 'clusterrolebindings', 'priorityclasses'].map(async (kind) => {
+        const words = ['get', kind, '--watch', '--output-watch-events', '--no-headers'];
+        const environment = { KUBECONFIG: site.cluster.kubeconfigPath };
+        const program = Program.spawn(await findKubectl(), words, environment);
+        await program.printed(new RegExp(`ADDED +${release}-operator `));
+        return program;
+      }),
+    );
+    await site.helm('upgrade', release, chart, '-n', home, '--reset-then-reuse-values');
+    for (const program of watched) {
+      const events = await eventually('the end of the old name', () => {
+        const found = eventsOf(program.output, release);
+        return found.includes(`DELETED ${release}-operator`) ? found : undefined;
+      });
+      const deleted = events.filter((event) => event.startsWith('DELETED'));
+      expect(deleted).toEqual([`DELETED ${release}-operator`]);
+      expect(events.indexOf(`ADDED ${release}-operator.${home}`)).toBeGreaterThan(0);
+      expect(events.at(-1)).toBe(deleted[0]);
+    }
+    await Promise.all(watched.map((program) => program.end()));
+    for (const account of [`${billing}:worker`, `${billing}:cron`, `${home}:${release}-operator`]) {
+      const can = ['auth', 'can-i', 'update', 'leases.coordination.k8s.io', '-n', billing];
+      expect(await site.kubectl(...can, `--as=system:serviceaccount:${account}`)).toBe('yes\n');
+    }
+    await site.helm('uninstall', release, '-n', home);
+  },
+);
+
+/** Such as `ADDED NAME`, of objects of the release. */
+function eventsOf(output: string, release: string): string[] {
+  const found = output.matchAll(/^(\w+) +(\S+)/gm);
+  return [...found].flatMap(([, event = '', name = '']) =>
+    name.startsWith(release) && event !== 'MODIFIED' ? [`${event} ${name}`] : [],
+  );
+}
+
+/** The chart as it was, in a directory of its own. */
+async function chartOf(commit: string): Promise<string> {
+  const archive = directory(`${commit}.tar`);
+  await run('git', ['archive', `--prefix=${commit}/`, '--output', archive, commit, chart], {
+    cwd: root,
+  });
+  await run('tar', ['-xf', archive, '-C', directory()]);
+  return directory(`${commit}/${chart}`);
+}

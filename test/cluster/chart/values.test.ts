@@ -1,0 +1,131 @@
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { useTools } from './fixture.ts';
+import { chart, render, renderFile, root, runHelm } from '../../../harness/helm/helm.ts';
+import { EVERYTHING, find } from '../../../harness/helm/manifests.ts';
+import { NOTE, valuesBySchema } from './schema.ts';
+
+useTools();
+
+test('helm lint finds nothing', async () => {
+  expect(await runHelm(['lint', '--strict', chart, ...EVERYTHING])).toContain('0 chart(s) failed');
+});
+
+test('the values of three teams in docs/install.md bind each of them', async () => {
+  const docs = await readFile(join(root, 'docs/install.md'), 'utf8');
+  const [, values = ''] = /```yaml\n(# values\.yaml\n[^]*?)```/.exec(docs) ?? [];
+  const bindings = (await renderFile(values)).filter(
+    ({ kind, metadata }) => kind === 'RoleBinding' && metadata.name === 'leasehold-application',
+  );
+  expect(bindings.map(({ metadata }) => metadata.namespace)).toEqual(['billing', 'shop', 'search']);
+});
+
+describe('a value of another type', () => {
+  test.each([4444412, true])(
+    'such as %s for a text is refused, with the way to write it',
+    async (wrong) => {
+      let count = 0;
+      const values = await valuesBySchema(({ type }) => {
+        if (type !== 'text') return undefined;
+        count += 1;
+        return wrong;
+      });
+      const refusal = await renderFile(JSON.stringify(values)).then(() => '', String);
+      expect(
+        refusal.match(/^ *- at .*: value must be 'in quotes, .* use --set-string\)'$/gm),
+      ).toHaveLength(count);
+      expect(refusal).not.toContain('want string');
+      expect(count).toBeGreaterThan(50);
+    },
+  );
+
+  test('null removes a default, wherever the chart can do without', async () => {
+    const values = await valuesBySchema(({ type, isRequired }) => {
+      if (type === 'boolean') return true;
+      if (!isRequired) return null;
+      return type === 'text' ? 'plain' : undefined;
+    });
+    const manifests = await renderFile(JSON.stringify(withoutEmpty(values)));
+    expect(manifests.length).toBeGreaterThan(20);
+    const text = JSON.stringify(manifests);
+    expect(text).not.toMatch(/<nil>|%!/);
+    // Of an environment variable: Kubernetes takes it for empty.
+    expect((text.match(/"\w+":null/g) ?? []).filter((each) => each !== '"value":null')).toEqual([]);
+    const { spec } = find(manifests, 'Deployment', 'leasehold-server-plain');
+    expect(spec).not.toHaveProperty('replicas');
+  });
+
+  test.each([
+    'operator',
+    'image.repository',
+    'operator.priorityClass.value',
+    'metrics.prometheusRule.runbook',
+    'networkPolicy.egress.ports',
+    'flowControl.concurrencyShares',
+  ])('null is refused for %s', async (value) => {
+    const name = value.split('.').at(-1) ?? '';
+    await expect(render('--set', `${value}=null`)).rejects.toThrow(`missing property '${name}'`);
+  });
+
+  test('large numbers stay whole', async () => {
+    const text = JSON.stringify(
+      await renderFile(
+        'operator: { stuckAfter: 3000000, podSecurityContext: { runAsUser: 1000680000 } }',
+      ),
+    );
+    expect(text).toContain('"--stuck-after=3000000"');
+    expect(text).toContain('"runAsUser":1000680000');
+  });
+});
+
+/** Null in place of objects and lists of nothing else, except for labels and annotations. */
+function withoutEmpty(value: unknown): unknown {
+  if (typeof value !== 'object' || value === null || NOTE in value) return value;
+  const entries = Object.entries(value).map(([name, item]) => [name, withoutEmpty(item)] as const);
+  if (entries.every(([, item]) => item === null)) return null;
+  return Array.isArray(value) ? entries.map(([, item]) => item) : Object.fromEntries(entries);
+}
+
+describe('the schema', () => {
+  test.each([
+    'image.repository=registry.example.com:5000/team/leasehold',
+    'operator.holderPatterns={^(?<pod>.+)$}',
+    'metrics.serviceMonitor.interval=1m30s',
+    'networkPolicy.egress.cidrs={10.0.0.1/32,fd00::1/128}',
+    'global.anything=1',
+    'lockServers[0].name=orders,lockServers[0].ttl=1m,lockServers[0].replicas=1',
+  ])('accepts %s', async (values) => {
+    expect((await render('--set', values)).length).toBeGreaterThan(3);
+  });
+
+  test.each([
+    ['operator.replica=3', 'replica'],
+    ['image.repository=leasehold:1.0', '/image/repository'],
+    ['operator.namespaces={Billing}', '/operator/namespaces/0'],
+    ['operator.holderPatterns={.+}', '/operator/holderPatterns/0'],
+    ['networkPolicy.egress.cidrs={10.0.0.1}', '/networkPolicy/egress/cidrs/0'],
+    ['metrics.serviceMonitor.scrapeTimeout=soon', '/metrics/serviceMonitor/scrapeTimeout'],
+    ['commonLabels.helm\\.sh/chart=x', '/commonLabels/helm.sh~1chart'],
+    ['operator.podSpec.volumes={}', '/operator/podSpec/volumes'],
+    ['operator.extraEnv[0].name=NODE_OPTIONS', '/operator/extraEnv/0/name'],
+    ['lockServers[0].name=Orders', '/lockServers/0/name'],
+    ['lockServers[0].name=orders,lockServers[0].ttl=500ms', '/lockServers/0/ttl'],
+  ])('refuses %s', async (values, named) => {
+    await expect(render('--set', values)).rejects.toThrow(named);
+  });
+
+  test('values that need one another are refused with a reason', async () => {
+    const monitor = 'metrics.service=false,metrics.serviceMonitor.enabled=true';
+    await expect(render('--set', monitor)).rejects.toThrow('serviceMonitor needs metrics.service');
+    const bind =
+      'rbac.roles=false,rbac.applications[0].namespace=a,rbac.applications[0].serviceAccounts={b}';
+    await expect(render('--set', bind)).rejects.toThrow('needs rbac.roles');
+    const twice = [0, 1]
+      .map((at) => `rbac.applications[${String(at)}]`)
+      .map((one) => `${one}.namespace=a,${one}.serviceAccounts={b}`);
+    await expect(render('--set', twice.join(','))).rejects.toThrow('names the namespace a twice');
+    const servers = 'lockServers[0].name=orders,lockServers[1].name=orders';
+    await expect(render('--set', servers)).rejects.toThrow('has orders twice');
+  });
+});

@@ -1,0 +1,118 @@
+import { randomUUID } from 'node:crypto';
+import { expect } from 'vitest';
+import { isBefore } from '../../../harness/cluster/version.ts';
+import type { Case } from './case.ts';
+import { DIFFERENCES, type Difference } from './differences.ts';
+import { normalise, type Step } from './transcript.ts';
+import type { ApiServer } from '../../../src/testing/index.ts';
+import type { ClusterAccess } from '../../../harness/cluster/access.ts';
+import { ApiClient } from '../../../harness/cluster/client.ts';
+import { Conversation } from './conversation.ts';
+import type { ApiObject } from './objects.ts';
+
+/** Namespaces have the same names on both servers, as messages quote them. */
+const run = randomUUID().slice(0, 8);
+let count = 0;
+/** What the real server keeps its objects in, such as `kine`; the newest etcd unless told. */
+export const storage = process.env.LEASEHOLD_TEST_STORAGE;
+
+/**
+ * Fails where the embedded server's answers differ from the real one's, or do not though `DIFFERENCES` says
+ * so of that version.
+ */
+export async function compare(
+  conformance: Case,
+  version: string,
+  real: Server,
+  embedded: Server,
+): Promise<void> {
+  const comparison = compareAnswers(conformance, real, embedded);
+  await (differenceOf(conformance, version) ? expect(comparison).rejects.toThrow() : comparison);
+}
+
+async function compareAnswers(conformance: Case, real: Server, embedded: Server): Promise<void> {
+  count += 1;
+  const namespace = `conformance-${run}-${String(count)}`;
+  const [expected, found] = await Promise.all([
+    real.run(conformance, namespace),
+    embedded.run(conformance, namespace),
+  ]);
+  expect(expected.map(({ status }) => status).join(' ')).toBe(conformance.answers);
+  expect(normalise(found)).toEqual(normalise(expected));
+}
+
+/** For `it.each`, with names that say what differs on a real server of this version. */
+export function named(
+  cases: readonly Case[],
+  version: string,
+): (readonly [name: string, conformance: Case])[] {
+  return cases.map((conformance) => {
+    const difference = differenceOf(conformance, version);
+    return [
+      conformance.name + (difference ? ` (differs: ${difference.because})` : ''),
+      conformance,
+    ];
+  });
+}
+
+function differenceOf({ name }: Case, version: string): Difference | undefined {
+  return DIFFERENCES.find(
+    (difference) =>
+      difference.cases.includes(name) &&
+      (difference.before === undefined || isBefore(version, difference.before)) &&
+      !version.startsWith(`${String(difference.except)}.`) &&
+      (difference.storage === undefined || difference.storage === storage),
+  );
+}
+
+/** One of the two servers that are compared. */
+export class Server {
+  readonly #client: ApiClient;
+  readonly #removeNamespace: (name: string) => Promise<unknown>;
+
+  private constructor(client: ApiClient, removeNamespace: (name: string) => Promise<unknown>) {
+    this.#client = client;
+    this.#removeNamespace = removeNamespace;
+  }
+
+  static real(cluster: ClusterAccess): Server {
+    // No controller empties a namespace there.
+    return new Server(cluster, (name) => cluster.deleteNamespace(name));
+  }
+
+  static embedded({ url, ca, adminToken }: ApiServer): Server {
+    const client = new ApiClient(url, ca, adminToken);
+    return new Server(client, (name) => client.request('DELETE', `/api/v1/namespaces/${name}`));
+  }
+
+  /** Runs the case in a namespace of that name, and removes the namespace. */
+  async run(conformance: Case, namespace: string): Promise<readonly Step[]> {
+    const setup = new Conversation(this.#client, namespace);
+    await setup.post('/api/v1/namespaces', { metadata: { name: namespace } });
+    const conversation = new Conversation(this.#client, namespace);
+    try {
+      await conformance.run(conversation);
+    } finally {
+      conversation.close();
+      await removeContents(setup);
+      await this.#removeNamespace(namespace);
+    }
+    return conversation.steps;
+  }
+
+  close(): void {
+    this.#client.closeConnections();
+  }
+}
+
+/** What would outlive the namespace where no controller empties it. */
+async function removeContents(api: Conversation): Promise<void> {
+  const { body } = await api.get('leases');
+  for (const { metadata } of body.items as ApiObject[]) {
+    if (metadata.finalizers !== undefined) {
+      await api.mergePatch(`leases/${metadata.name}`, { metadata: { finalizers: null } });
+    }
+  }
+  await api.delete('services');
+  await api.delete('events');
+}

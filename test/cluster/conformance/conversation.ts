@@ -1,0 +1,238 @@
+import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
+import type { ApiClient, Method, RequestOptions } from '../../../harness/cluster/client.ts';
+import type { ApiObject } from './objects.ts';
+import type { AnswerStep, Step, WatchStep } from './transcript.ts';
+
+export interface Answer {
+  readonly status: number;
+  readonly body: ApiObject;
+}
+
+interface StepOptions {
+  readonly headers?: Readonly<Record<string, string>>;
+  /** Default: the admin's. */
+  readonly token?: string;
+  /** What of the body is compared. Default: all of it. */
+  readonly compare?: (body: ApiObject) => unknown;
+  /** A watch delivers bookmarks that come at a time of the server's own, too. */
+  readonly bookmarks?: true;
+  /** Sends the request without comparing the answer: for what only one server needs. */
+  readonly unrecorded?: true;
+}
+
+/** A watch that does not end must fail the case, not hang the suite. */
+const LONGEST_WATCH_MS = 60_000;
+
+/**
+ * One case's requests to one server, and a record of all that it answered. A path is that of a
+ * collection or object of the case's namespace, such as `leases/a`, or absolute.
+ */
+export class Conversation {
+  readonly namespace: string;
+  readonly steps: Step[] = [];
+  readonly #client: ApiClient;
+  readonly #watches: Watch[] = [];
+
+  constructor(client: ApiClient, namespace: string) {
+    this.#client = client;
+    this.namespace = namespace;
+  }
+
+  async get(path: string, options?: StepOptions): Promise<Answer> {
+    return this.send('GET', path, undefined, options);
+  }
+
+  /** A body that is a string is sent as it is. */
+  async post(path: string, body: unknown, options?: StepOptions): Promise<Answer> {
+    return this.send('POST', path, body, options);
+  }
+
+  async put(path: string, body: unknown, options?: StepOptions): Promise<Answer> {
+    return this.send('PUT', path, body, options);
+  }
+
+  async delete(path: string, body?: unknown, options?: StepOptions): Promise<Answer> {
+    return this.send('DELETE', path, body, options);
+  }
+
+  async mergePatch(path: string, body: unknown, options?: StepOptions): Promise<Answer> {
+    return this.#patch('merge-patch', path, body, options);
+  }
+
+  async jsonPatch(path: string, body: unknown, options?: StepOptions): Promise<Answer> {
+    return this.#patch('json-patch', path, body, options);
+  }
+
+  async strategicPatch(path: string, body: unknown, options?: StepOptions): Promise<Answer> {
+    return this.#patch('strategic-merge-patch', path, body, options);
+  }
+
+  async send(
+    method: Method,
+    path: string,
+    body?: unknown,
+    options: StepOptions = {},
+  ): Promise<Answer> {
+    const {
+      status,
+      headers,
+      body: answered,
+    } = await this.#client.request<ApiObject>(
+      method,
+      this.#absolute(path),
+      body,
+      sentWith(options),
+    );
+    if (options.unrecorded !== true) {
+      this.steps.push({
+        request: `${method} ${path}`,
+        ...answerOf(status, headers),
+        body: options.compare ? options.compare(answered) : answered,
+      });
+    }
+    return { status, body: answered };
+  }
+
+  /** Resolves once the server has answered, so that no later change is missed. */
+  async watch(path: string, options: StepOptions = {}): Promise<Watch> {
+    const watched = this.#absolute(`${path}${path.includes('?') ? '&' : '?'}watch=true`);
+    const signal = AbortSignal.timeout(LONGEST_WATCH_MS);
+    const sent = { ...sentWith(options), signal };
+    const response = await this.#client.open('GET', watched, undefined, sent);
+    const { statusCode = 0, headers } = response;
+    if (statusCode !== 200) throw new Error(`${path}: ${String(statusCode)}`);
+    const step: WatchStep = {
+      ...{ request: `WATCH ${path}`, events: [] },
+      ...answerOf(statusCode, headers),
+    };
+    this.steps.push(step);
+    const watch = new Watch(response, step, options);
+    this.#watches.push(watch);
+    return watch;
+  }
+
+  /** Ends what is still open. */
+  close(): void {
+    for (const watch of this.#watches) watch.close();
+  }
+
+  async #patch(type: string, path: string, body: unknown, options?: StepOptions): Promise<Answer> {
+    const headers = { 'content-type': `application/${type}+json`, ...options?.headers };
+    return this.send('PATCH', path, body, { ...options, headers });
+  }
+
+  #absolute(path: string): string {
+    return path.startsWith('/') ? path : collectionPath(this.namespace, path);
+  }
+}
+
+/** The API server names the field manager after the user agent. */
+function sentWith({ token, headers }: StepOptions): RequestOptions {
+  return {
+    ...(token !== undefined && { token }),
+    headers: { 'user-agent': 'conformance/1', ...headers },
+  };
+}
+
+function answerOf(
+  status: number,
+  headers: IncomingHttpHeaders,
+): Omit<AnswerStep, 'request' | 'body'> {
+  const { 'content-type': contentType, 'retry-after': retryAfter, warning } = headers;
+  return {
+    status,
+    ...(contentType !== undefined && { contentType }),
+    ...(retryAfter !== undefined && { retryAfter }),
+    ...(warning !== undefined && { warning }),
+  };
+}
+
+export interface WatchEvent {
+  readonly type: string;
+  readonly object: ApiObject;
+}
+
+interface WatchOptions {
+  /** What of an object is compared. Default: all of it. */
+  readonly compare?: (object: ApiObject) => unknown;
+  /** Whether to deliver bookmarks that come at a time of the server's own, too. */
+  readonly bookmarks?: true;
+}
+
+/** An open watch. What it delivers is recorded as it is read. */
+class Watch {
+  readonly #response: IncomingMessage;
+  readonly #step: WatchStep;
+  readonly #events: AsyncGenerator<WatchEvent>;
+  readonly #compare: WatchOptions['compare'];
+
+  constructor(response: IncomingMessage, step: WatchStep, options: WatchOptions) {
+    this.#response = response;
+    this.#compare = options.compare;
+    this.#step = step;
+    this.#events = readEvents(response, options.bookmarks ?? false);
+  }
+
+  /** Reads up to and including the first event that fits. */
+  async until(fits: (event: WatchEvent) => boolean): Promise<WatchEvent> {
+    for (;;) {
+      const next = await this.#events.next();
+      if (next.done === true) throw new Error(`${this.#step.request} ended early`);
+      this.#record(next.value);
+      if (fits(next.value)) return next.value;
+    }
+  }
+
+  /** Reads this many events. */
+  async take(count: number): Promise<void> {
+    for (let taken = 0; taken < count; taken += 1) await this.until(() => true);
+  }
+
+  /** Reads until the server ends the watch. */
+  async untilEnd(): Promise<void> {
+    for await (const event of this.#events) this.#record(event);
+    this.#step.ended = true;
+  }
+
+  close(): void {
+    this.#response.destroy();
+  }
+
+  #record({ type, object }: WatchEvent): void {
+    this.#step.events.push({ type, object: this.#compare?.(object) ?? object });
+  }
+}
+
+/**
+ * When a bookmark comes is no promise of a server, except for that after the initial events: the
+ * others are left out unless a case is about them.
+ */
+async function* readEvents(
+  response: IncomingMessage,
+  bookmarks: boolean,
+): AsyncGenerator<WatchEvent> {
+  let rest = '';
+  response.setEncoding('utf8');
+  for await (const chunk of response as AsyncIterable<string>) {
+    const lines = (rest + chunk).split('\n');
+    rest = lines.pop() ?? '';
+    for (const line of lines) {
+      const event = JSON.parse(line) as WatchEvent;
+      const isPromised = event.type !== 'BOOKMARK' || line.includes('k8s.io/initial-events-end');
+      if (isPromised || bookmarks) yield event;
+    }
+  }
+}
+
+const apiPaths: Readonly<Record<string, string>> = {
+  leases: '/apis/coordination.k8s.io/v1',
+  'events.events.k8s.io': '/apis/events.k8s.io/v1',
+};
+
+/** The absolute path of `resource[/name...][?query]` in a namespace; the core group unless listed. */
+function collectionPath(namespace: string, path: string): string {
+  const [resource = ''] = path.split(/[/?]/, 1);
+  const plural = resource.split('.', 1)[0] ?? '';
+  const rest = path.slice(resource.length);
+  return `${apiPaths[resource] ?? '/api/v1'}/namespaces/${namespace}/${plural}${rest}`;
+}

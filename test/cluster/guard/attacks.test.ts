@@ -1,0 +1,44 @@
+import { beforeAll, describe, expect } from 'vitest';
+import type { Lease } from '../../../src/protocol/lease.ts';
+import { attemptsOf } from './attempts.ts';
+import { other, thief, useCast, victim } from './cast.ts';
+import type { Pod } from '../../../harness/cluster/guarded.ts';
+import { create, entry, held, lock, session } from './leases.ts';
+import { refusesAll } from './refused.ts';
+
+useCast();
+/** The uid of the other pod's session. */
+let waiting: string;
+
+beforeAll(async () => {
+  waiting = (await session(other, { metadata: { name: 'bb' } })).metadata.uid ?? '';
+});
+
+const targets = {
+  election: () => create(victim, held(victim)),
+  session: () => {
+    const owner = { apiVersion: 'v1', kind: 'Pod', name: victim.name, uid: victim.uid };
+    return session(victim, { metadata: { ownerReferences: [owner] } });
+  },
+  /** Held by the victim; the waiter and the thief wait, in this order. */
+  lock: async () => {
+    const { uid = '' } = (await targets.session()).metadata;
+    const own = { 'holder.leasehold.dev/aa-1': entry(victim, 'aa', { uid }) };
+    const { name } = (await create(victim, lock(own, { spec: { holderIdentity: 'aa' } }))).metadata;
+    const join = async (pod: Pod, annotations: object): Promise<Lease> => {
+      const joined = await pod.merge(name, { metadata: { annotations } });
+      expect(joined.body.message).toBeUndefined();
+      return joined.body;
+    };
+    await join(other, { 'queue.leasehold.dev/bb-1': entry(other, 'bb', { uid: waiting }) });
+    return join(thief, { 'queue.leasehold.dev/cc-1': entry(thief, 'cc') });
+  },
+} as const;
+
+const attempts = attemptsOf(() => waiting);
+for (const kind of ['election', 'session', 'lock'] as const) {
+  // Each attacks a Lease of its own.
+  describe.concurrent(kind, () => {
+    refusesAll(() => targets[kind](), attempts[kind]);
+  });
+}

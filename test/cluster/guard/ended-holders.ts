@@ -1,0 +1,57 @@
+import { describe, expect, test } from 'vitest';
+import type { Lease } from '../../../src/protocol/lease.ts';
+import { until } from '../../../harness/cluster/helpers.ts';
+import { attack, now } from './attacks.ts';
+import { guarded, thief, victim } from './cast.ts';
+import { create, entry, granted, isDone, lock, session } from './leases.ts';
+
+/** Who may take a holder out of a lock, and when. */
+export function endedHolders(): void {
+  describe('a lock whose holder', () => {
+    /** A lock older than the 5 s before which nobody settles for others, held by a session that lives. */
+    async function aged(): Promise<{ readonly session: Lease; readonly locked: Lease }> {
+      const lives = await session(victim);
+      const text = entry(victim, 'a').replace('uid=a', `uid=${lives.metadata.uid ?? ''}`);
+      const locked = await create(victim, lock({ 'holder.leasehold.dev/a-1': text }));
+      const join = { metadata: { annotations: { 'queue.leasehold.dev/c-1': entry(thief, 'c') } } };
+      const joined = await attack(thief, locked, join, 'merge patch');
+      await until(
+        () => attack(thief, joined.body, settle(joined.body)),
+        ({ body }) => body.message?.includes('has not ended') ?? false,
+      );
+      return { session: lives, locked: joined.body };
+    }
+
+    function settle(locked: Lease) {
+      const annotations = {
+        'holder.leasehold.dev/a-1': null,
+        'queue.leasehold.dev/c-1': null,
+        'holder.leasehold.dev/c-1': granted(locked, entry(thief, 'c')),
+      };
+      return { metadata: { annotations }, spec: { renewTime: now(), holderIdentity: 'c' } };
+    }
+
+    test('has a session that has not ended is settled by nobody else, then by anybody', async () => {
+      const { session: lives, locked } = await aged();
+      const marked = {
+        ...settle(locked),
+        metadata: { ...settle(locked).metadata, labels: { 'leasehold.dev/settles': 'nobody' } },
+      };
+      const refused = await attack(thief, locked, marked);
+      expect(refused.body.message).toContain('has not ended');
+      expect(await guarded.read(locked.metadata.name)).toEqual(locked);
+      await attack(victim, lives, { spec: { holderIdentity: '' } }, 'merge patch');
+      const settled = await until(() => attack(thief, locked, settle(locked)), isDone);
+      expect(settled.body.spec?.holderIdentity).toBe('c');
+    });
+
+    test('is disowned by its session is settled by anybody', async () => {
+      const { session: lives, locked } = await aged();
+      const annotations = { 'leasehold.dev/void': 'a-7 a-1' };
+      const disowned = { metadata: { annotations }, spec: { renewTime: now() } };
+      expect((await attack(victim, lives, disowned, 'merge patch')).status).toBe(200);
+      const settled = await until(() => attack(thief, locked, settle(locked)), isDone);
+      expect(settled.body.spec?.holderIdentity).toBe('c');
+    });
+  });
+}

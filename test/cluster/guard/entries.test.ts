@@ -1,0 +1,78 @@
+import { expect, test } from 'vitest';
+import type { Lease } from '../../../src/protocol/lease.ts';
+import { thief, useCast, victim } from './cast.ts';
+import { attempt, company, holderKey, passed, put, queueKey, type Attempt } from './company.ts';
+import type { Answer, Pod } from '../../../harness/cluster/guarded.ts';
+import { refusal } from './leases.ts';
+
+/** What an entry says of its owner, who alone may change that, and who may ask it for the lock: anybody. */
+
+useCast();
+
+test('a holder says something else of itself', async () => {
+  const held = await attempt(victim, 'exclusive');
+  const locked = await company([held]);
+  const text = locked.metadata.annotations?.[holderKey(held)] ?? '';
+  const said = await put(victim, locked, { [holderKey(held)]: `${text} data={"why":"a\\u0020b"}` });
+  passed(said);
+  passed(await put(victim, said.body, { [holderKey(held)]: `${text} data={}` }));
+});
+
+test('a holder says nothing that clients cannot read, and nothing else changes', async () => {
+  const held = await attempt(victim, 'exclusive');
+  const locked = await company([held]);
+  const text = locked.metadata.annotations?.[holderKey(held)] ?? '';
+  for (const changed of [
+    `${text} data={} data={}`,
+    `${text} data="${'x'.repeat(700)}"`,
+    `${text} date={}`,
+    text.replace('ttl=120', 'ttl=3600 data={}'),
+  ]) {
+    const answer = await put(victim, locked, { [holderKey(held)]: changed });
+    expect(refusal(answer)).toBe('holder');
+  }
+});
+
+test('nobody says anything of another holder, be it beside it', async () => {
+  const [held, own] = [await attempt(victim, 'shared'), await attempt(thief, 'shared')];
+  const locked = await company([held, own]);
+  const text = locked.metadata.annotations?.[holderKey(held)] ?? '';
+  const answer = await put(thief, locked, { [holderKey(held)]: `${text} data={"why":"none"}` });
+  expect(refusal(answer)).toBe('holder');
+});
+
+const requestKey = ({ id }: Attempt): string => `release.leasehold.dev/${id}`;
+
+/** As clients ask: all else is as it was read. */
+function ask(pod: Pod, locked: Lease, annotations: Record<string, unknown>): Promise<Answer> {
+  return put(pod, locked, annotations, { renewTime: locked.spec?.renewTime });
+}
+
+test('a holder is asked once by anybody, and the request goes with its hold', async () => {
+  const [held, waits] = [await attempt(victim, 'exclusive'), await attempt(victim, 'exclusive', 2)];
+  const locked = await company([held], [waits]);
+  const asked = await ask(thief, locked, { [requestKey(held)]: 'a deployment waits' });
+  passed(asked);
+  for (const changed of ['another reason', null]) {
+    const answer = await ask(thief, asked.body, { [requestKey(held)]: changed });
+    expect(refusal(answer)).toBe('queue');
+    const byItself = await put(victim, asked.body, { [requestKey(held)]: changed });
+    expect(refusal(byItself)).toBe('annotations');
+  }
+  const gone = { [holderKey(held)]: null, [requestKey(held)]: null, [queueKey(waits)]: null };
+  passed(await put(victim, asked.body, gone, { holderIdentity: '' }));
+});
+
+test('a request is for a holder, short, and hides nothing else', async () => {
+  const [held, waits] = [await attempt(victim, 'exclusive'), await attempt(victim, 'exclusive', 2)];
+  const locked = await company([held], [waits]);
+  const refused = async (annotations: Record<string, unknown>, rule: string): Promise<void> => {
+    expect(refusal(await ask(thief, locked, annotations))).toBe(rule);
+  };
+  await refused({ [requestKey(waits)]: '' }, 'annotations');
+  await refused({ 'release.leasehold.dev/none-1': '' }, 'annotations');
+  await refused({ [requestKey(held)]: 'x'.repeat(300) }, 'annotations');
+  await refused({ [requestKey(held)]: '', [queueKey(waits)]: null }, 'settle');
+  const answer = await put(thief, locked, { [requestKey(held)]: '' });
+  expect(refusal(answer)).toBe('queue');
+});

@@ -1,0 +1,170 @@
+import { describe, expect, test } from 'vitest';
+import type { Lease } from '../../../src/protocol/lease.ts';
+import { Program } from '../../../harness/process/program.ts';
+import { client, until } from '../../../harness/cluster/helpers.ts';
+import { attack, now, type Change } from './attacks.ts';
+import { ENFORCED, Guarded, type Pod } from '../../../harness/cluster/guarded.ts';
+import { guarded, other, thief, useCast, victim } from './cast.ts';
+import { LABEL, OTHER, ROLE, free, labelled, led, taken } from './labelled.ts';
+import { PRINCIPAL, create, entry, fresh, held, isDone, lock, planted, refusal } from './leases.ts';
+import { expectRefused } from './refused.ts';
+
+/** How an election comes under the guard by a label of its own, lives there, and gets out again. */
+
+useCast(() => Guarded.open('leases'));
+
+describe('the label', () => {
+  test('is what refuses: beside it everything is open', async () => {
+    const lease = await led({});
+    expect((await attack(thief, lease, taken())).status).toBe(200);
+    expect((await victim.send('DELETE', lease.metadata.name)).status).toBe(200);
+  });
+
+  test('is set while the Lease is free, by whoever may write it', async () => {
+    const lease = await free(OTHER);
+    const set = await attack(other, lease, labelled(ENFORCED), 'merge patch');
+    expect(set.status).toBe(200);
+    const foreign = { ...taken(), metadata: { annotations: { [PRINCIPAL]: 'user:victim' } } };
+    expect(refusal(await attack(thief, set.body, foreign))).toBe('principal');
+    expect((await attack(thief, set.body, taken())).status).toBe(200);
+  });
+
+  test('is not set on what is led', async () => {
+    const lease = await led(OTHER);
+    for (const pod of [thief, victim]) {
+      const change = labelled(ENFORCED, { spec: { renewTime: now() } });
+      await expectRefused(lease, await attack(pod, lease, change), 'label');
+    }
+  });
+
+  const duration = { 'f:spec': { 'f:leaseDurationSeconds': {} } };
+  const besides: Record<string, (lease: Lease) => Change> = {
+    'another label': () => labelled({ ...ENFORCED, edit: 'again' }),
+    'another role': () => labelled({ ...ENFORCED, [ROLE]: 'session' }),
+    'an annotation': () => labelled(ENFORCED, { metadata: { annotations: { edit: 'again' } } }),
+    'managedFields stripped': () => labelled(ENFORCED, { metadata: { managedFields: [{}] } }),
+    'managedFields dated ahead': ({ metadata: { managedFields = [] } }) =>
+      labelled(ENFORCED, {
+        metadata: { managedFields: [...managedFields, planted('2040-01-01T00:00:00Z', duration)] },
+      }),
+    'managedFields filled up': ({ metadata: { managedFields = [] } }) =>
+      labelled(ENFORCED, {
+        metadata: {
+          managedFields: [
+            ...managedFields,
+            ...Array.from({ length: 20 }, () => planted('2020-01-01T00:00:00Z', duration)),
+          ],
+        },
+      }),
+  };
+  for (const [name, change] of Object.entries(besides)) {
+    test(`is not set beside ${name}, after which nobody might lead`, async () => {
+      const lease = await free(OTHER);
+      for (const way of ['update', 'merge patch', 'JSON patch'] as const) {
+        const answer = await attack(thief, lease, change(lease), way);
+        await expectRefused(lease, answer);
+      }
+    });
+  }
+
+  test('is not set where the API server keeps no dates of writes', async () => {
+    // As nothing was set when it was created.
+    const lease = await free({});
+    expect(lease.metadata.managedFields).toBeUndefined();
+    const answer = await attack(other, lease, labelled(ENFORCED), 'merge patch');
+    await expectRefused(lease, answer, 'label');
+  });
+
+  test('guards no lock, which its namespace does', async () => {
+    const lease = await create(
+      victim,
+      lock(
+        { 'holder.leasehold.dev/aa-1': entry(victim, 'aa') },
+        { metadata: { name: fresh('lock'), labels: { ...ENFORCED, [ROLE]: 'lock' } } },
+      ),
+    );
+    expect((await thief.send('DELETE', lease.metadata.name)).status).toBe(200);
+  });
+
+  test('of a new Lease asks for the principal of who creates it', async () => {
+    const name = fresh();
+    const annotations = { [PRINCIPAL]: victim.principal };
+    const lease = held(thief, { metadata: { name, labels: ENFORCED, annotations } });
+    expect(refusal(await thief.send('POST', '', lease))).toBe('principal');
+    expect(refusal(await thief.send('PUT', name, lease))).toBe('principal');
+    expect(await guarded.read(name)).toBeUndefined();
+  });
+});
+
+test('the library leads, transfers, resigns, and keeps the label', async () => {
+  const { name } = (await free()).metadata;
+  const join = (pod: Pod): ReturnType<typeof client> =>
+    client(guarded.cluster, guarded.namespace, { kubeconfig: pod.kubeconfig });
+  const [a, b] = await Promise.all([join(victim), join(other)]);
+  const [one, two] = [a.leasehold.election(name), b.leasehold.election(name)];
+  const term = await one.acquire();
+  const next = two.acquire();
+  await term.transfer(two.identity);
+  const second = await next;
+  expect(second.fence).toBeGreaterThan(term.fence);
+  expect((await guarded.read(name))?.metadata).toMatchObject({
+    labels: ENFORCED,
+    annotations: { [PRINCIPAL]: other.principal },
+  });
+  await second.resign();
+  await Promise.all([a.leasehold.close(), b.leasehold.close()]);
+  const left = await guarded.read(name);
+  expect(left?.spec?.holderIdentity ?? '').toBe('');
+  expect(left?.metadata.labels).toEqual(ENFORCED);
+});
+
+describe('break-glass', () => {
+  const resign = (pod: Pod, name: string): Program['finished'] =>
+    Program.start(['resign', name, '--force', '--yes', '-n', guarded.namespace], {
+      KUBECONFIG: pod.kubeconfig,
+    }).finished;
+
+  test('needs the verb steal, leaves a trail, and lets out', async () => {
+    const rescuer = await guarded.pod('rescuer', 'rescuer');
+    const lease = await led();
+    const { name } = lease.metadata;
+    const blank = { spec: { holderIdentity: '', renewTime: now() } };
+    const out = labelled({ [LABEL]: null });
+    expect(refusal(await attack(rescuer, lease, blank))).toBe('held');
+    expect(refusal(await attack(rescuer, lease, out))).toBe('label');
+    expect(refusal(await rescuer.send('DELETE', name))).toBe('delete');
+    const refused = await resign(rescuer, name);
+    expect(refused.code).not.toBe(0);
+    expect(refused.errors).toMatch(/held: .*the verb steal/);
+    expect(await guarded.read(name)).toEqual(lease);
+
+    await guarded.allow('rescuer', 'steal');
+    const warned = await until(
+      () => rescuer.merge(`${name}?dryRun=All`, blank),
+      ({ status, headers }) => status === 200 && headers.warning !== undefined,
+    );
+    expect(warned.headers.warning).toContain('leasehold-guard/steal');
+    expect(warned.headers.warning).toContain('held by victim');
+    const forced = await resign(rescuer, name);
+    expect(forced).toMatchObject({ code: 0 });
+    const resigned = (await guarded.read(name)) as Lease;
+    expect(resigned.spec?.holderIdentity ?? '').toBe('');
+    expect(resigned.metadata.labels).toEqual(ENFORCED);
+    const released = await attack(rescuer, resigned, out, 'merge patch');
+    expect(released.status).toBe(200);
+    expect(released.body.metadata.labels?.[LABEL]).toBeUndefined();
+    expect((await rescuer.send('DELETE', name)).status).toBe(200);
+  });
+
+  test('deletes what has the label, and what others lead with a trail', async () => {
+    const surgeon = await guarded.pod('surgeon', 'surgeon');
+    await guarded.allow('surgeon', 'steal');
+    const [unled, lease] = [await free(), await led()];
+    const kept = await until(() => surgeon.send('DELETE', unled.metadata.name), isDone);
+    expect(kept.headers.warning).toBeUndefined();
+    const deleted = await surgeon.send('DELETE', lease.metadata.name);
+    expect(deleted.status).toBe(200);
+    expect(deleted.headers.warning).toContain('leasehold-guard/steal');
+    expect(await guarded.read(lease.metadata.name)).toBeUndefined();
+  });
+});

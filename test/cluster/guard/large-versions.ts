@@ -1,0 +1,41 @@
+import { describe, test } from 'vitest';
+import { LARGE_VERSION } from '../../../harness/cluster/large-version.ts';
+import { other, thief, victim } from './cast.ts';
+import { attempt, company, letIn, passed, patch, put, queueKey } from './company.ts';
+import { expectRefused } from './refused.ts';
+
+/** Tests of `seen=` with 19 digits, for both variants of the guard. */
+export function largeVersions(): void {
+  describe('waiters with large resourceVersions', () => {
+    test.each([
+      ['of 19 digits that differ by one', LARGE_VERSION, LARGE_VERSION + 1n],
+      ['of 18 and 19 digits', 10n ** 18n - 1n, 10n ** 18n],
+      ['on both sides of the int64 limit', 2n ** 63n - 1n, 10n ** 19n - 1n],
+    ])('are granted only in order, with versions %s', async (_, earlier, later) => {
+      const [holder, first, second] = await Promise.all([
+        attempt(victim, 'shared'),
+        attempt(other, 'shared', earlier),
+        attempt(thief, 'shared', later),
+      ]);
+      const locked = await company([holder], [first, second]);
+      await expectRefused(locked, await put(thief, locked, letIn(locked, second)), 'order');
+      const granted = passed(await put(other, locked, letIn(locked, first)));
+      passed(await put(thief, granted, letIn(granted, second)));
+    });
+
+    test('are rejected with 20 digits, which the order rule cannot compare', async () => {
+      const waiter = await attempt(thief, 'shared', 10n ** 19n);
+      const locked = await company([await attempt(victim, 'exclusive')]);
+      const joined = await patch(thief, locked, { [queueKey(waiter)]: waiter.text });
+      await expectRefused(locked, joined, 'entry');
+    });
+
+    test.each([-1n, 1n])('are not granted with a token that is off by %i', async (offset) => {
+      const waiter = await attempt(thief, 'shared', LARGE_VERSION);
+      const locked = await company([await attempt(victim, 'shared')], [waiter]);
+      const resourceVersion = String(BigInt(locked.metadata.resourceVersion ?? 0) + offset);
+      const grant = letIn({ ...locked, metadata: { ...locked.metadata, resourceVersion } }, waiter);
+      await expectRefused(locked, await put(thief, locked, grant), 'fence');
+    });
+  });
+}

@@ -1,0 +1,109 @@
+import { expect } from 'vitest';
+import { LEASE_API_VERSION, type Lease } from '../../../src/protocol/lease.ts';
+import { now } from './attacks.ts';
+import type { Answer, Pod } from '../../../harness/cluster/guarded.ts';
+
+/** Leases as pods of a guarded namespace make them. */
+
+export const PRINCIPAL = 'leasehold.dev/holder-principal';
+export const SESSION = { labels: { 'leasehold.dev/role': 'session' } };
+export const NEVER_LAPSES = 2_147_483_647;
+
+let count = 0;
+
+export function fresh(kind = 'lease'): string {
+  count += 1;
+  return `${kind}-${String(count)}`;
+}
+
+interface Changes {
+  readonly metadata?: object;
+  readonly spec?: object;
+}
+
+/** An election that the pod leads. */
+export function held(pod: Pod, changes: Changes = {}): object {
+  return {
+    metadata: {
+      name: fresh(),
+      annotations: { [PRINCIPAL]: pod.principal },
+      ...changes.metadata,
+    },
+    spec: { ...heldSpec(pod.name), ...changes.spec },
+  };
+}
+
+/** A session of the pod. */
+export function session(pod: Pod, { metadata, spec = {} }: Changes = {}): Promise<Lease> {
+  // An attempt id has one dash.
+  const name = fresh('s').replace('-', '');
+  const annotations = { [PRINCIPAL]: pod.principal };
+  return create(pod, held(pod, { metadata: { name, ...SESSION, annotations, ...metadata }, spec }));
+}
+
+export function heldSpec(holderIdentity: string, leaseDurationSeconds = 120): object {
+  return {
+    holderIdentity,
+    leaseDurationSeconds,
+    acquireTime: now(),
+    renewTime: now(),
+    leaseTransitions: 0,
+  };
+}
+
+export function lock(entries: object, changes: Changes = {}): object {
+  return {
+    metadata: {
+      name: fresh(),
+      labels: { 'leasehold.dev/role': 'lock' },
+      annotations: entries,
+      ...changes.metadata,
+    },
+    spec: {
+      holderIdentity: 'x',
+      leaseDurationSeconds: NEVER_LAPSES,
+      renewTime: now(),
+      ...changes.spec,
+    },
+  };
+}
+
+/** An entry of a lock. */
+export function entry(
+  pod: Pod,
+  session: string,
+  { uid = session, principal = pod.principal }: { uid?: string; principal?: string } = {},
+): string {
+  return `v=1 session=${session} uid=${uid} ttl=120 mode=exclusive principal=${principal} seen=1 since=x`;
+}
+
+/** The entry with the fencing token of a grant decided on this version of the lock. */
+export function granted(locked: Lease, text: string): string {
+  return `${text} fence=${String(BigInt(locked.metadata.resourceVersion ?? 0) + 1n)}`;
+}
+
+export async function create(pod: Pod, lease: object): Promise<Lease> {
+  const answer = await pod.send('POST', '', lease);
+  expect(answer.body.message).toBeUndefined();
+  return answer.body;
+}
+
+export const isDone = ({ status }: Answer): boolean => status === 200;
+
+/** The rule by which the guard refuses, or what else was answered. */
+export function refusal(answer: Answer): string {
+  const rule = /leasehold-guard\/([a-z]+):/.exec(answer.body.message ?? '')?.[1];
+  return rule ?? `${String(answer.status)} ${answer.body.message ?? ''}`;
+}
+
+/** What somebody has written into `managedFields` by hand. */
+export function planted(time: string, fieldsV1: object): object {
+  return {
+    manager: 'planted',
+    operation: 'Update',
+    apiVersion: LEASE_API_VERSION,
+    time,
+    fieldsType: 'FieldsV1',
+    fieldsV1,
+  };
+}

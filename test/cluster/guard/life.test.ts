@@ -1,0 +1,283 @@
+import { expect, test } from 'vitest';
+import { HOLDER_PREFIX } from '../../../src/protocol/record.ts';
+import { Program, type Finished } from '../../../harness/process/program.ts';
+import { tlsNetwork } from '../../../src/lock-server/server/tls-network.ts';
+import { DAILY_CRON } from '../../support/daily.ts';
+import { LONG_TERM } from '../../../harness/util/durations.ts';
+import { seen, stands } from '../../integration/any-server/elections.ts';
+import { reportEnd } from '../../integration/any-server/kubelet.ts';
+import { OPERATOR_RULES, startSyncedOperator } from '../../integration/any-server/synced-operator.ts';
+import { client, until, type Client } from '../../../harness/cluster/helpers.ts';
+import { guarded, other, thief, useCast, victim } from './cast.ts';
+import {
+  attempt,
+  company,
+  end,
+  holderKey,
+  passed,
+  patch,
+  queueKey,
+  type Attempt,
+} from './company.ts';
+import type { Pod } from '../../../harness/cluster/guarded.ts';
+import { create, held } from './leases.ts';
+
+/** What the library does under the guard about the dead, and in elections. What else it does is in `primitives.test.ts`. */
+
+useCast();
+
+function join({ kubeconfig }: Pod): Promise<Client> {
+  return client(guarded.cluster, guarded.namespace, { kubeconfig });
+}
+
+/** What a process that ended a moment ago has left of itself: a short session, and no more heartbeat. */
+function dead(mode: string, ttl = 2): Promise<Attempt> {
+  return attempt(victim, mode, 1, ttl);
+}
+
+/** The name of a lock that only the dead hold. */
+async function leftBy(...gone: readonly [Attempt, ...Attempt[]]): Promise<string> {
+  return (await company(gone)).metadata.name;
+}
+
+async function holders(name: string): Promise<string[]> {
+  const { annotations = {} } = (await guarded.read(name))?.metadata ?? {};
+  return Object.keys(annotations).filter((key) => key.startsWith(HOLDER_PREFIX));
+}
+
+/** Nothing is left of the lock when all have closed. */
+async function expectGone(name: string, ...clients: readonly Client[]): Promise<void> {
+  await Promise.all(clients.map(({ leasehold }) => leasehold.close()));
+  expect(await guarded.read(name)).toBeUndefined();
+}
+
+test('a waiter revokes a dead holder, and settles when its lock-delay is over', async () => {
+  const name = await leftBy(await dead('exclusive delay=4'));
+  const b = await join(thief);
+  const lock = b.leasehold.lock(name, { lockDelay: '1h' });
+  const granted = await lock.acquire({ timeout: '60s', metadata: { why: 'x'.repeat(244) } });
+  expect(b.events.some(({ type }) => type === 'session-revoked')).toBe(true);
+  await granted.release();
+  await expectGone(name, b);
+});
+
+test('a client that tries only once recovers a dead holder, too', async () => {
+  const name = await leftBy(await dead('exclusive'));
+  const b = await join(thief);
+  await until(() => b.leasehold.lock(name).tryAcquire(), Boolean);
+  await expectGone(name, b);
+});
+
+test('a writer that waits takes a dead reader out beside one that lives, and writes after that one', async () => {
+  const gone = await dead('shared');
+  const name = await leftBy(gone);
+  const [a, b] = await Promise.all([thief, other].map(join));
+  const reading = await a?.leasehold.readWriteLock(name).read.acquire({ timeout: '60s' });
+  const writing = b?.leasehold.readWriteLock(name).write.acquire({ timeout: '120s' });
+  await until(
+    () => holders(name),
+    (keys) => !keys.includes(holderKey(gone)),
+  );
+  expect(await holders(name)).toHaveLength(1);
+  expect(reading?.valid).toBe(true);
+  await reading?.release();
+  await (await writing)?.release();
+  await expectGone(name, ...[a, b].flatMap((one) => one ?? []));
+});
+
+test('a reader that waits takes a dead writer out of the queue before it, beside who reads', async () => {
+  const [a, b] = await Promise.all([join(thief), join(other)]);
+  const catalogue = ({ leasehold }: Client) => leasehold.readWriteLock('catalogue').read;
+  const reading = await catalogue(a).acquire();
+  const gone = await dead('exclusive');
+  const locked = await guarded.read('catalogue');
+  if (!locked) throw new Error('not held');
+  passed(await patch(victim, locked, { [queueKey(gone)]: gone.text }));
+  const beside = await catalogue(b).acquire({ timeout: '120s' });
+  expect(await holders('catalogue')).toHaveLength(2);
+  for (const one of [reading, beside]) await one.release();
+  await expectGone('catalogue', a, b);
+});
+
+test('permits of the dead come back, by whoever waits and by whoever tries', async () => {
+  const name = await leftBy(await dead('permit weight=2 of=3'), await dead('permit weight=1 of=3'));
+  const [a, b] = await Promise.all([join(thief), join(other)]);
+  const permits = ({ leasehold }: Client) => leasehold.semaphore(name, { permits: 3 });
+  const two = await permits(a).acquire({ permits: 2, timeout: '120s' });
+  await until(() => permits(b).tryAcquire(), Boolean);
+  expect(two.valid).toBe(true);
+  await expectGone(name, a, b);
+});
+
+test('a holder that releases takes a dead one out', async () => {
+  const gone = await dead('shared');
+  const name = await leftBy(gone);
+  const a = await join(thief);
+  const lock = a.leasehold.readWriteLock(name);
+  const reading = await lock.read.acquire({ timeout: '60s' });
+  await end(gone);
+  await reading.release();
+  // It may not have looked at the dead one: then whoever comes next does.
+  await until(() => lock.write.tryAcquire(), Boolean);
+  await expectGone(name, a);
+});
+
+/** As somebody who may write Leases, and has no verb for more. */
+function command(...words: readonly string[]): Promise<Finished> {
+  return Program.start([...words, '--yes', '-n', guarded.namespace], {
+    KUBECONFIG: thief.kubeconfig,
+  }).finished;
+}
+
+test('somebody revokes a dead holder, and the lock goes though nobody waits for it', async () => {
+  const gone = await dead('exclusive');
+  const name = await leftBy(gone);
+  await until(
+    () => command('revoke', gone.session.metadata.name, '--now'),
+    ({ code }) => code === 0,
+  );
+  expect(await guarded.read(name)).toBeUndefined();
+});
+
+test('what is a steal is refused at once, and told the verb for it', async () => {
+  const lives = await dead('exclusive', 600);
+  const name = await leftBy(lives);
+  const revoked = await command('revoke', lives.session.metadata.name, '--now');
+  expect(revoked.code).not.toBe(0);
+  expect(revoked.errors).toMatch(/held: .* may be revoked 602 s later.*the verb steal/);
+  const released = await command('release', name, '--force');
+  expect(released.code).not.toBe(0);
+  expect(released.errors).toMatch(/leasehold-guard\/settle: .*the verb steal/);
+  expect(await holders(name)).toEqual([holderKey(lives)]);
+});
+
+test('scheduled work is run by one Pod, then by another', async () => {
+  const [a, b] = await Promise.all([join(victim), join(thief)]);
+  const daily = { cron: DAILY_CRON, atMost: '1m' } as const;
+  const hourly = { every: '1s', atMost: '1m' } as const;
+  expect(await a.leasehold.once('report', daily).tryRun(() => 'a')).toMatchObject({ value: 'a' });
+  expect(await b.leasehold.once('report', daily).tryRun(() => 'b')).toBeUndefined();
+  expect(await b.leasehold.once('report', hourly).tryRun(() => 'b')).toMatchObject({ value: 'b' });
+  await Promise.all([a.leasehold.close(), b.leasehold.close()]);
+});
+
+test('a leader is asked to resign by somebody who may not steal, and does', async () => {
+  const a = await join(victim);
+  const term = await a.leasehold.election('asked').acquire();
+  term.signal.addEventListener('abort', () => void term.resign());
+  expect(await command('resign', 'asked')).toMatchObject({ code: 0 });
+  await a.leasehold.close();
+});
+
+test('a leader that is told to end says for how long it has stood, and is followed', async () => {
+  const [a, b] = await Promise.all([join(victim), join(thief)]);
+  await a.leasehold.election('rolled').acquire();
+  await a.leasehold.close();
+  const free = await guarded.read('rolled');
+  expect(free?.metadata.annotations).toHaveProperty(['leasehold.dev/stood']);
+  await b.leasehold.election('rolled').acquire();
+  const { annotations } = (await guarded.read('rolled'))?.metadata ?? {};
+  expect(annotations).not.toHaveProperty(['leasehold.dev/stood']);
+  await b.leasehold.close();
+});
+
+test('a leader that died is followed once its Lease expired on the server', async () => {
+  const spec = { leaseDurationSeconds: 2 };
+  const { name } = (await create(victim, held(victim, { spec }))).metadata;
+  const b = await join(thief);
+  await b.leasehold.election(name).acquire();
+  const lease = await guarded.read(name);
+  expect(lease?.spec?.leaseTransitions).toBe(1);
+  expect(lease?.metadata.annotations?.['leasehold.dev/holder-principal']).toBe(thief.principal);
+  await b.leasehold.close();
+});
+
+test('candidates several Pods are in one list, and the best leads and publishes', async () => {
+  const clients = await Promise.all([victim, thief, other].map(join));
+  const times = { ...LONG_TERM, retryPeriod: '300ms' } as const;
+  const elections = [];
+  for (const [priority, one] of clients.entries()) {
+    const options = { ...times, priority, preemptAfter: '1s' } as const;
+    const election = stands(one, 'rated', options, { value: `of ${String(priority)}` });
+    elections.push(election);
+    // Entered one after the other, by compare-and-swap, and each by itself.
+    await until(
+      () => election.candidates(),
+      ({ length }) => length === priority + 1,
+    );
+  }
+  const [first, , best] = elections;
+  if (!first || !best) throw new Error('there are three');
+  const leader = await seen(first, ({ identity }) => identity === best.identity);
+  expect(leader).toMatchObject({ value: 'of 2', priority: 2 });
+  const listed = await first.candidates();
+  expect(listed.map(({ priority }) => priority)).toEqual([2, 1, 0]);
+  await Promise.all(clients.map(({ leasehold }) => leasehold.close()));
+  expect(
+    (await guarded.read('rated'))?.metadata.annotations?.['leasehold.dev/value'],
+  ).toBeUndefined();
+});
+
+/** Runs a lock server in a Pod, until the returned function is called. */
+async function serve(pod: Pod) {
+  const { leasehold } = await join(pod);
+  const ending = new AbortController();
+  const network = tlsNetwork({ port: 0, host: '127.0.0.1' });
+  const serving = leasehold.serve('orders', { signal: ending.signal }, network);
+  return async () => {
+    ending.abort();
+    await serving;
+    await leasehold.close();
+  };
+}
+
+test('lock servers share the locks, and pass them on', async () => {
+  const endFirst = await serve(victim);
+  const { leasehold } = await join(thief);
+  const names = Array.from({ length: 40 }, (_, order) => `order-${String(order)}`);
+  const locks = names.map((name) => leasehold.server('orders').lock(name));
+  const before = await Promise.all(locks.map((lock) => lock.acquire()));
+  const endSecond = await serve(thief);
+  await endFirst();
+  expect(before.filter(({ valid }) => !valid)).toEqual([]);
+  await Promise.all(before.map((held) => held.release()));
+  const after = await Promise.all(locks.map((lock) => lock.acquire()));
+  for (const [index, { fence }] of after.entries()) {
+    expect(fence).toBeGreaterThan(before[index]?.fence ?? Infinity);
+  }
+  await leasehold.close();
+  await endSecond();
+});
+
+test('the operator, who may settle, releases the Lease of a leader that has ended', async () => {
+  const { cluster, namespace } = guarded;
+  await guarded.label({ 'leasehold.dev/reclaim': 'enabled' });
+  const [first, second] = await Promise.all([guarded.pod('first'), guarded.pod('second')]);
+  const operator = await guarded.pod('operator', 'operator');
+  const subject = { kind: 'ServiceAccount', name: 'operator', namespace } as const;
+  await cluster.grant(namespace, subject, OPERATOR_RULES);
+  await guarded.allow('operator', 'settle');
+  const { program } = await startSyncedOperator(namespace, { KUBECONFIG: operator.kubeconfig });
+  const stand = async ({ name, kubeconfig }: typeof first): ReturnType<typeof client> =>
+    client(cluster, namespace, { kubeconfig, identity: name });
+  // Nobody leads here because a Lease has lapsed.
+  const times = { leaseDuration: '600s', renewDeadline: '500s', retryPeriod: '400s' } as const;
+  const options = { ...times, leaderLabel: true } as const;
+  const [a, b] = [await stand(first), await stand(second)];
+  const term = await a.leasehold.election('controller', options).acquire();
+  const next = b.leasehold.election('controller', options).acquire();
+  await reportEnd(cluster, namespace, first.name);
+  const leads = await next;
+  expect(leads.fence).toBeGreaterThan(term.fence);
+  const lease = await until(
+    () => guarded.read('controller'),
+    (read) => read?.spec?.holderIdentity?.startsWith('second_') ?? false,
+  );
+  expect(lease?.metadata).toMatchObject({
+    labels: { 'leasehold.dev/leader-label': 'enabled' },
+    annotations: { 'leasehold.dev/holder-principal': second.principal },
+  });
+  await program.printed(/"event":"released".*"holder":"first_/);
+  expect(await program.end()).toMatchObject({ code: 0, errors: '' });
+  await Promise.all([a.leasehold.close(), b.leasehold.close()]);
+});

@@ -1,0 +1,51 @@
+import { expect, test } from 'vitest';
+import type { Lease } from '../../../src/protocol/lease.ts';
+import { WAYS, attack, canApply, type Change } from './attacks.ts';
+import { guarded, thief } from './cast.ts';
+import type { Answer } from '../../../harness/cluster/guarded.ts';
+
+/** Refused by the guard itself, and nothing of the Lease has moved. */
+export async function expectRefused(before: Lease, answer: Answer, rule = ''): Promise<void> {
+  expect(answer.body.message).toContain(`leasehold-guard/${rule}`);
+  expect([403, 422]).toContain(answer.status);
+  expect(await guarded.read(before.metadata.name)).toEqual(before);
+}
+
+/** What a thief tries on such a Lease is refused, in whichever way it is written, and so is each deletion. */
+export function refusesAll(
+  target: () => Promise<Lease>,
+  attempts: Readonly<Record<string, (lease: Lease) => Change>>,
+  collections: readonly string[] = [],
+): void {
+  for (const [name, change] of Object.entries(attempts)) {
+    test(name, async () => {
+      for (const way of WAYS) {
+        const lease = await target();
+        const wanted = change(lease);
+        if (way === 'apply' && !canApply(wanted)) continue;
+        try {
+          await expectRefused(lease, await attack(thief, lease, wanted, way));
+        } catch (cause) {
+          throw new Error(`the guard did not reject the change by ${way}`, { cause });
+        }
+      }
+    });
+  }
+  test.each([
+    '',
+    '?gracePeriodSeconds=0',
+    '?propagationPolicy=Orphan',
+    '?propagationPolicy=Foreground',
+  ])('deletion %s', async (query) => {
+    const lease = await target();
+    const answer = await thief.send('DELETE', lease.metadata.name + query);
+    await expectRefused(lease, answer, 'delete');
+  });
+
+  test('deletion of the collection', async () => {
+    const lease = await target();
+    for (const query of [`?fieldSelector=metadata.name%3D${lease.metadata.name}`, ...collections]) {
+      await expectRefused(lease, await thief.send('DELETE', query), 'delete');
+    }
+  });
+}

@@ -1,0 +1,22 @@
+import { startCluster } from '../../../harness/cluster/server.ts';
+import { useCast } from './cast.ts';
+import { endedHolders } from './ended-holders.ts';
+import { Guarded } from '../../../harness/cluster/guarded.ts';
+import { largeVersions } from './large-versions.ts';
+
+/** `deploy/guard` alone, as before Kubernetes 1.36: every write to a lock is compared with all sessions. */
+
+useCast(async () => {
+  const cluster = await startCluster();
+  const guarded = await Guarded.install(cluster, ['guard']);
+  const close = guarded[Symbol.asyncDispose].bind(guarded);
+  return Object.assign(guarded, {
+    [Symbol.asyncDispose]: async () => {
+      await close();
+      await cluster.stop();
+    },
+  });
+});
+
+endedHolders();
+largeVersions();

@@ -1,7 +1,0 @@
-# Python, Java and the drivers of test/clients, on the base of the project's own build.
-ARG NODE_IMAGE=docker.io/library/node:24-trixie-slim
-FROM ${NODE_IMAGE}
-RUN apt-get update \
- && apt-get install --yes --no-install-recommends python3 default-jre-headless \
- && apt-get clean
-COPY drivers /drivers

@@ -1,0 +1,256 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import {
+  connect,
+  isLeaseholdError,
+  type AcquireOptions,
+  type LeaseholdErrorCode,
+  type Lock,
+} from '../../../src/index.ts';
+import { settingsOfChild } from '../../../harness/process/child.ts';
+import {
+  BLOCKED,
+  BLOCKED_ROW,
+  ELECTION,
+  ELECTION_TIMES,
+  SHARED,
+  TTL_MS,
+  type Buried,
+  type ClientSettings,
+  type FromClient,
+} from './protocol.ts';
+import { takeSample } from './sample.ts';
+
+/** A watch of a lock lingers for 5 s after its last use. */
+const REST_MS = 6_000;
+/** In a run that is shorter than so many of them, a sample comes sooner. */
+const BETWEEN_MS = 24_000;
+const LEAST_SAMPLES = 10;
+/** A connection that nobody uses is dropped after 55 s, but only if nobody is there to use it. */
+const LONGEST_END_MS = 90_000;
+/** What an application may meet while its API server comes and goes. */
+const EXPECTED: readonly LeaseholdErrorCode[] = ['LOST', 'TIMEOUT', 'ABORTED', 'API_UNREACHABLE'];
+
+const { kubeconfig, milliseconds } = settingsOfChild() as ClientSettings;
+const warnings: string[] = [];
+process.on('warning', (warning) => warnings.push(`${warning.name}: ${warning.message}`));
+const startedAt = performance.now();
+const elapsed = (): number => performance.now() - startedAt;
+const events: Record<string, number> = {};
+const counts: Record<string, number> = {};
+/** Sessions of short-lived clients that said that they could not delete them. */
+const unwritten: string[] = [];
+/** Given to every call that takes one, as an application does with that of its shutdown. */
+const shared = new AbortController().signal;
+const graves = new Map<string, () => void>();
+process.on('message', ({ buried }: Buried) => graves.get(buried)?.());
+// The channel to the parent counts from the next turn on, and the output from its first use.
+await sleep(process.stdout.writableLength + process.stderr.writableLength);
+const before = process.getActiveResourcesInfo();
+
+const leasehold = await connect({
+  ...{ kubeconfig, identity: 'soak', ttl: TTL_MS },
+  onEvent: ({ type }) => {
+    events[type] = (events[type] ?? 0) + 1;
+  },
+});
+let names = 0;
+
+/** Everything that an application does with a client: something to be done again and again, each so many milliseconds. */
+const strands: readonly (readonly [every: number, work: () => Promise<void>])[] = [
+  [500, useFree],
+  [500, contend],
+  [500, contend],
+  [500, contend],
+  [200, timeOut],
+  [200, cancel],
+  [200, tryOnce],
+  [1_500, campaign],
+  [1_500, observe],
+  [4_000, waitInARow],
+  [10_000, connectAnew],
+  [15_000, inherit],
+];
+
+/** A name that was never used before: nothing of it may stay. */
+async function useFree(): Promise<void> {
+  for (let times = 0; times < 3; times += 1) {
+    const lock = leasehold.lock(newName('free'));
+    await count('free', () => lock.run(() => undefined, { signal: shared }));
+  }
+}
+
+async function contend(): Promise<void> {
+  for (let times = 0; times < 5; times += 1) {
+    const timeout = Math.random() < 0.1 ? 1 + between(0, 30) : 20_000;
+    await count('contended', async () => {
+      await leasehold.lock(SHARED).run(
+        async ({ signal }) => {
+          if (Math.random() < 0.2) await sleep(2, undefined, { signal }).catch(() => undefined);
+        },
+        { timeout, signal: shared },
+      );
+    });
+  }
+}
+
+async function timeOut(): Promise<void> {
+  const timeout = between(1, 40);
+  await count('timeout', () => hold(leasehold.lock(BLOCKED), { timeout }));
+}
+
+async function cancel(): Promise<void> {
+  const controller = new AbortController();
+  const timer = setTimeout(() => controller.abort(), between(0, 40));
+  const signal = AbortSignal.any([controller.signal, shared]);
+  await count('cancel', () => hold(leasehold.lock(BLOCKED), { signal }));
+  clearTimeout(timer);
+}
+
+async function tryOnce(): Promise<void> {
+  const lock = leasehold.lock(Math.random() < 0.5 ? BLOCKED : newName('try'));
+  await count('try', async () => {
+    const held = await lock.tryAcquire({ signal: shared });
+    await held?.release();
+  });
+}
+
+async function campaign(): Promise<void> {
+  const election = leasehold.election(ELECTION, ELECTION_TIMES);
+  const signal = AbortSignal.any([AbortSignal.timeout(5_000), shared]);
+  await count('campaign', async () => {
+    const term = await election.acquire({ signal });
+    await sleep(between(0, 500), undefined, { signal: term.signal }).catch(() => undefined);
+    await term.resign();
+  });
+}
+
+async function observe(): Promise<void> {
+  const signal = AbortSignal.any([AbortSignal.timeout(2_000), shared]);
+  await count('observe', async () => {
+    let changes = 0;
+    const election = leasehold.election(ELECTION, ELECTION_TIMES);
+    for await (const leader of election.observe({ signal })) {
+      changes += leader ? 1 : 0;
+      if (changes > 2) break;
+    }
+  });
+}
+
+/** More waits at a time than there are connections for watches: the rest share some. */
+async function waitInARow(): Promise<void> {
+  const controller = new AbortController();
+  const { signal } = controller;
+  const waits = Array.from({ length: BLOCKED_ROW }, (_, index) =>
+    count('row', () => hold(leasehold.lock(`${BLOCKED}-${String(index)}`), { signal })),
+  );
+  await sleep(between(200, 1_500));
+  controller.abort();
+  await Promise.all(waits);
+}
+
+/** A client of its own, from the kubeconfig to the end. */
+async function connectAnew(): Promise<void> {
+  await count('connect', async () => {
+    const own = await connect({
+      ...{ kubeconfig, identity: 'short-lived', ttl: TTL_MS },
+      logger: { info: ignore, warn: ignore, error: ignore, debug: ignore },
+      onEvent: (event) => {
+        if (event.type === 'session-ended' && !event.deleted) unwritten.push(event.session);
+      },
+    });
+    // Left to `close`.
+    const left = [
+      hold(own.lock(BLOCKED), {}),
+      own.election(ELECTION, ELECTION_TIMES).run(() => undefined),
+      own.lock(newName('left')).acquire(),
+    ].map((one) => one.catch(() => undefined));
+    await own
+      .lock(newName('own'))
+      .run(() => undefined)
+      .finally(() => own.close());
+    await Promise.all(left);
+  });
+}
+
+/** The lock of a process that has died. */
+async function inherit(): Promise<void> {
+  const lock = newName('dead');
+  await new Promise<void>((resolve) => {
+    graves.set(lock, resolve);
+    tell({ type: 'bury', lock });
+  });
+  graves.delete(lock);
+  await count('inherit', () => hold(leasehold.lock(lock), { timeout: 60_000 }));
+}
+
+/** Throws what nobody should ever see. */
+async function count(kind: string, operation: () => Promise<unknown>): Promise<void> {
+  try {
+    await operation();
+  } catch (error) {
+    if (!isLeaseholdError(error) || !EXPECTED.includes(error.code)) throw error;
+  }
+  counts[kind] = (counts[kind] ?? 0) + 1;
+}
+
+function newName(prefix: string): string {
+  names += 1;
+  return `${prefix}-${String(process.pid)}-${String(names)}`;
+}
+
+async function hold(lock: Lock, options: AcquireOptions): Promise<void> {
+  const held = await lock.acquire(options);
+  await held.release();
+}
+
+function between(least: number, most: number): number {
+  return least + Math.random() * (most - least);
+}
+
+function ignore(): void {
+  // A logger that costs nothing.
+}
+
+function tell(message: FromClient): void {
+  process.send?.(message);
+}
+
+/** Begins the work on each beat until then, so that the load is the same however fast the machine is. */
+async function repeat(every: number, work: () => Promise<void>, until: number): Promise<void> {
+  while (elapsed() < until) {
+    await work();
+    await sleep(Math.min(every - (elapsed() % every), Math.max(0, until - elapsed())));
+  }
+}
+
+/** What keeps this process alive and did not before. */
+function leftOver(): string[] {
+  const rest = [...before];
+  return process.getActiveResourcesInfo().filter((name) => {
+    const index = rest.indexOf(name);
+    if (index >= 0) rest.splice(index, 1);
+    return index < 0;
+  });
+}
+
+let operations = 0;
+while (elapsed() < milliseconds) {
+  const from = elapsed();
+  const length = Math.min(BETWEEN_MS, milliseconds / LEAST_SAMPLES, milliseconds - from);
+  // What throws ends the process, and with it the run.
+  await Promise.all(strands.map(([every, work]) => repeat(every, work, from + length)));
+  await sleep(REST_MS);
+  const done = Object.values(counts).reduce((total, times) => total + times, 0);
+  const rate = (1_000 * (done - operations)) / length;
+  operations = done;
+  tell({ type: 'sample', sample: await takeSample(elapsed(), done, rate, shared) });
+}
+await leasehold.close();
+const deadline = performance.now() + LONGEST_END_MS;
+let left = leftOver();
+while (left.length > 0 && performance.now() < deadline) {
+  await sleep(10, undefined, { ref: false });
+  left = leftOver();
+}
+tell({ type: 'end', counts, events, warnings, left, unwritten });
+process.disconnect();

@@ -1,0 +1,93 @@
+import { mkdir, rm, symlink } from 'node:fs/promises';
+import { join } from 'node:path';
+import {
+  cacheRoot,
+  findEtcd,
+  findKubernetesProgram,
+  pinnedVersion,
+  versionFlag,
+} from '../../../harness/cluster/binaries.ts';
+import { buildOnce, type GoBuild, isExecutable } from '../../../harness/cluster/go-build.ts';
+import { type GoModule, writeModule } from './module.ts';
+import type { Pair } from './pairs.ts';
+
+const clusterModule = join(import.meta.dirname, '../../../harness/cluster');
+
+/**
+ * Finds or builds the programs of a pair.
+ *
+ * @returns a directory for KUBEBUILDER_ASSETS
+ * @throws ClusterUnavailableError when they cannot be built
+ */
+export async function findPrograms({ kubernetes, storage }: Pair): Promise<string> {
+  const directory = join(
+    cacheRoot(),
+    'versions',
+    `${kubernetes}-${storage.kind}-${storage.version}`,
+  );
+  const programs = new Map([['kube-apiserver', await findApiServer(kubernetes)]]);
+  if (storage.kind === 'kine') {
+    programs.set('kine', await findKine(storage.version));
+    programs.set('etcd', join(import.meta.dirname, 'kine.sh'));
+  } else if (storage.version.startsWith('3.5.')) {
+    programs.set('etcd-3.5', await findEtcdOf(storage.version));
+    programs.set('etcd', join(import.meta.dirname, 'etcd-3.5.sh'));
+  } else {
+    programs.set('etcd', await findEtcdOf(storage.version));
+  }
+  await mkdir(directory, { recursive: true });
+  for (const [name, program] of programs) {
+    await rm(join(directory, name), { force: true });
+    await symlink(program, join(directory, name));
+  }
+  return directory;
+}
+
+async function findApiServer(version: string): Promise<string> {
+  if (version === (await pinnedVersion(clusterModule, 'k8s.io/kubernetes'))) {
+    return findKubernetesProgram('kube-apiserver', '4 minutes');
+  }
+  return buildOf(
+    { path: 'k8s.io/kubernetes', version },
+    {
+      package: 'k8s.io/kubernetes/cmd/kube-apiserver',
+      output: join(cacheRoot(), `kubernetes-${version}`, 'kube-apiserver'),
+      linkerFlags: versionFlag(version),
+      announcement: `building kube-apiserver ${version} once, about 4 minutes`,
+    },
+  );
+}
+
+async function findEtcdOf(version: string): Promise<string> {
+  const path = 'go.etcd.io/etcd/server/v3';
+  if (version === (await pinnedVersion(join(clusterModule, 'etcd'), path))) return findEtcd();
+  return buildOf(
+    { path, version },
+    {
+      package: path,
+      output: join(cacheRoot(), `etcd-${version}`),
+      announcement: `building etcd ${version} once, about half a minute`,
+    },
+  );
+}
+
+async function findKine(version: string): Promise<string> {
+  const path = 'github.com/k3s-io/kine';
+  return buildOf(
+    { path, version },
+    {
+      package: path,
+      output: join(cacheRoot(), `kine-${version}`),
+      isPartlyC: true,
+      announcement: `building kine ${version} once, about 2 minutes`,
+    },
+  );
+}
+
+/** Builds a program of a module that the project does not pin, unless it is there. */
+async function buildOf(module: GoModule, build: Omit<GoBuild, 'module'>): Promise<string> {
+  if (await isExecutable(build.output)) return build.output;
+  const directory = `${build.output}.module`;
+  await writeModule(directory, module, build.package);
+  return buildOnce({ ...build, module: directory });
+}

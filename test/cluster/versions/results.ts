@@ -1,0 +1,54 @@
+import { spawnSync, type SpawnSyncReturns } from 'node:child_process';
+import { readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Suite } from './suites.ts';
+
+/** What a suite said of a pair. */
+export interface Result {
+  /** The state of the project that was tested. */
+  readonly commit: string;
+  readonly passed: number;
+  /** Names of tests. */
+  readonly failed: readonly string[];
+}
+
+/** The last results of each pair, by its name. */
+export type Results = Readonly<Record<string, Readonly<Partial<Record<Suite, Result>>>>>;
+
+const path = join(import.meta.dirname, 'results.json');
+
+export async function readResults(): Promise<Results> {
+  return JSON.parse(await readFile(path, 'utf8')) as Results;
+}
+
+export async function writeResults(results: Results): Promise<void> {
+  await writeFile(path, `${JSON.stringify(results, undefined, 2)}\n`);
+}
+
+/** The commit that is tested; `-dirty` where something that matters was changed since. */
+export function testedCommit(): string {
+  const { stdout } = git('rev-parse', '--short', 'HEAD');
+  return hasChangedSince('HEAD') ? `${stdout.trim()}-dirty` : stdout.trim();
+}
+
+/** Whether the suite has passed, and nothing that it tests has changed since. */
+export function isCurrent(result: Result | undefined): boolean {
+  return result?.failed.length === 0 && !hasChangedSince(result.commit);
+}
+
+function hasChangedSince(commit: string): boolean {
+  const tested = [
+    ':/src',
+    ':/deploy',
+    ':/charts',
+    ':/test',
+    ':/harness',
+    ':/package-lock.json',
+    ':(top,exclude)test/cluster/versions',
+  ];
+  return git('diff', '--quiet', commit, '--', ...tested).status !== 0;
+}
+
+function git(...words: readonly string[]): SpawnSyncReturns<string> {
+  return spawnSync('git', words, { cwd: import.meta.dirname, encoding: 'utf8' });
+}

@@ -1,0 +1,80 @@
+import { join } from 'node:path';
+import { parseArgs } from 'node:util';
+import { runMain } from '../../../harness/cluster/errors.ts';
+import { writePage } from './page.ts';
+import { allPairs, choosePairs, type Pair } from './pairs.ts';
+import { findPrograms } from './programs.ts';
+import { isCurrent, readResults, writeResults } from './results.ts';
+import { runSuite, type Suite, SUITES } from './suites.ts';
+
+const usage = `Usage: npm run versions -- [<pair>...] [--jobs <n>] [--again] [--build-only]
+
+Runs the tests on other versions of the API server and with other storage, such as 1.30 or 1.36/etcd-3.5,
+and writes docs/versions.md. Suites that have passed on a pair are left out until something has changed.
+
+  --jobs <n>    how many pairs are tested side by side; 2 unless told
+  --again       also what has passed
+  --build-only  only make sure that the programs exist, and print where
+`;
+
+async function main(): Promise<void> {
+  const { values, positionals } = parseArgs({
+    allowPositionals: true,
+    options: {
+      jobs: { type: 'string', default: '2' },
+      again: { type: 'boolean', default: false },
+      'build-only': { type: 'boolean', default: false },
+      help: { type: 'boolean', short: 'h', default: false },
+    },
+  });
+  if (values.help) {
+    process.stdout.write(usage);
+    return;
+  }
+  const jobs = Number(values.jobs);
+  if (!Number.isInteger(jobs) || jobs < 1) {
+    throw new TypeError(`--jobs must be a whole number from 1, not ${values.jobs}`);
+  }
+  const pairs = await allPairs();
+  const earlier = await readResults();
+  const chosen = choosePairs(pairs, positionals);
+  const missing = ({ name }: Pair): Suite[] =>
+    SUITES.filter((suite) => values.again || !isCurrent(earlier[name]?.[suite]));
+
+  // One build at a time, as each keeps every core busy; the suites of a pair mostly wait.
+  let built: Promise<unknown> = Promise.resolve();
+  const build = async (pair: Pair): Promise<string> => {
+    const assets = built.then(async () => findPrograms(pair));
+    built = assets.catch(() => undefined);
+    return assets;
+  };
+  const test = async (pair: Pair, suite: Suite, assets: string): Promise<void> => {
+    const log = join(assets, `${suite}.log`);
+    process.stdout.write(`${pair.name}: ${suite}, with its log in ${log}\n`);
+    const result = await runSuite(suite, pair, assets, log);
+    const { passed, failed } = result;
+    process.stdout.write(
+      `${pair.name}: ${suite}: ${String(passed)} passed, ${String(failed.length)} failed\n`,
+    );
+    for (const name of failed) process.stdout.write(`  ${name}\n`);
+    if (failed.length > 0) process.exitCode = 1;
+    // Another run can have written some since.
+    const others = await readResults();
+    const results = { ...others, [pair.name]: { ...others[pair.name], [suite]: result } };
+    await writeResults(results);
+    await writePage(pairs, results);
+  };
+  const queue = chosen.values();
+  const work = async (): Promise<void> => {
+    for (const pair of queue) {
+      const suites = values['build-only'] ? [] : missing(pair);
+      if (suites.length === 0 && !values['build-only']) continue;
+      const assets = await build(pair);
+      process.stdout.write(`${pair.name}: ${assets}\n`);
+      for (const suite of suites) await test(pair, suite, assets);
+    }
+  };
+  await Promise.all(Array.from({ length: jobs }, work));
+}
+
+await runMain(main);

@@ -1,0 +1,89 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { open, readFile } from 'node:fs/promises';
+import { join, relative } from 'node:path';
+import { ClusterProcessError } from '../../../harness/cluster/errors.ts';
+import type { Pair } from './pairs.ts';
+import { type Result, testedCommit } from './results.ts';
+
+/** What an API server or its storage could break, the fastest first. */
+export const SUITES = ['conformance', 'guard', 'real'] as const;
+
+/** The folders with the tests of each suite. */
+const FOLDERS: Readonly<Record<Suite, readonly string[]>> = {
+  conformance: ['test/cluster/conformance/'],
+  guard: ['test/cluster/guard/'],
+  real: ['test/cluster/api/', 'test/integration/any-server/'],
+};
+
+export type Suite = (typeof SUITES)[number];
+
+const root = join(import.meta.dirname, '../../..');
+
+/** The part of vitest's JSON report that is read. */
+export interface Report {
+  readonly testResults: readonly {
+    readonly name: string;
+    readonly status: string;
+    readonly assertionResults: readonly { readonly fullName: string; readonly status: string }[];
+  }[];
+}
+
+/**
+ * Runs a suite on a pair, whose programs are in `assets`.
+ *
+ * @param log - a file for what it prints
+ */
+export async function runSuite(
+  suite: Suite,
+  pair: Pair,
+  assets: string,
+  log: string,
+): Promise<Result> {
+  const commit = testedCommit();
+  const report = `${log}.json`;
+  const output = await open(log, 'w');
+  const { LEASEHOLD_TEST_CLUSTER: _, ...environment } = process.env;
+  const vitest = spawn(
+    'vitest',
+    [
+      ...['run', '--project', 'cluster*', '--reporter=default', '--reporter=json'],
+      ...[`--outputFile.json=${report}`, ...FOLDERS[suite]],
+    ],
+    {
+      cwd: root,
+      env: {
+        ...environment,
+        KUBEBUILDER_ASSETS: assets,
+        // Such as `etcd-3.5` of `1.36/etcd-3.5`.
+        LEASEHOLD_TEST_STORAGE: pair.name.split('/')[1],
+      },
+      stdio: ['ignore', output.fd, output.fd],
+    },
+  );
+  await once(vitest, 'close');
+  await output.close();
+  const found = outcomeOf(JSON.parse(await readFile(report, 'utf8')) as Report);
+  if (found.passed === 0 && found.failed.length === 0) {
+    throw new ClusterProcessError(`suite ${suite} did not start on ${pair.name}; see ${log}`);
+  }
+  return { ...found, commit };
+}
+
+/** What a report says, with the name of each test that failed. */
+export function outcomeOf({ testResults }: Report): Omit<Result, 'commit'> {
+  const tests = testResults.flatMap(({ assertionResults }) => assertionResults);
+  const failed = tests.filter(({ status }) => status === 'failed');
+  // A file can fail without a test that does: when it cannot be loaded, or in what it does before them.
+  const files = testResults.filter(
+    (file) =>
+      file.status === 'failed' && !file.assertionResults.some(({ status }) => status === 'failed'),
+  );
+  return {
+    passed: tests.filter(({ status }) => status === 'passed').length,
+    failed: [
+      ...failed.map(({ fullName }) => fullName),
+      ...files.map(({ name }) => relative(root, name)),
+    ],
+  };
+}

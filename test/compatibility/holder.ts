@@ -1,8 +1,0 @@
-/** An application under `leasehold run`: holds a lock, by the library whose index it is given, until it is killed. */
-import type * as Library from '../../src/index.ts';
-
-const [library = '', name = ''] = process.argv.slice(2);
-const { connect } = (await import(library)) as typeof Library;
-const client = await connect({ ttl: '1h' });
-const { fence } = await client.lock(name).acquire();
-process.stdout.write(`process ${String(process.pid)} holds ${name} with fence ${String(fence)}\n`);

@@ -1,0 +1,172 @@
+import { expect, test } from 'vitest';
+import { freePort } from '../../../harness/process/ports.ts';
+import { isEmbedded } from '../../../harness/cluster/shared.ts';
+import { useFixture } from '../../support/fixture.ts';
+import { Program, eventually } from '../../../harness/process/program.ts';
+import { onlyIf } from '../../support/conditions.ts';
+import { Guarded } from '../../../harness/cluster/guarded.ts';
+import { leaseNames, leasePath } from '../../../harness/cluster/helpers.ts';
+
+const fixture = useFixture();
+/** Judged against the longest ttl: how busy the machine is does not matter here. */
+const DOCTOR = ['doctor', '--ttl', '3600s'];
+
+interface Finding {
+  readonly check: string;
+  readonly level: string;
+  readonly message: string;
+  readonly remedy?: string;
+  readonly data?: Record<string, unknown>;
+}
+
+/** Runs it, and checks its exit code. */
+async function findings(code: number, ...words: readonly string[]): Promise<Finding[]> {
+  return (await fixture().json<{ findings: Finding[] }>(code, ...DOCTOR, ...words)).findings;
+}
+
+function found(check: string, all: readonly Finding[]): Finding | undefined {
+  return all.find((finding) => finding.check === check);
+}
+
+test('finds nothing bad where all is well, and leaves nothing behind', async () => {
+  const { cluster } = fixture();
+  const namespace = await cluster.createNamespace();
+  const words = [...DOCTOR, '-n', namespace, '--write'];
+  const short = await fixture().run(...words);
+  expect(short).toMatchObject({ code: 0, errors: '' });
+  expect(short.output).toMatch(/^\d+ checks are good, \d+ notes?: --verbose shows them\n$/m);
+  expect(short.output).not.toMatch(/^(good|info) /m);
+  const finished = await fixture().run(...words, '--verbose');
+  expect(finished).toMatchObject({ code: 0, errors: '' });
+  expect(finished.output).toMatch(/^good +leasehold \d/);
+  expect(finished.output).toMatch(/\n0 bad, /);
+  expect(finished.output).not.toMatch(/^(bad|warning) .*permitted/m);
+  // A command stays on one line, so that it can be pasted.
+  const prose = finished.output
+    .split('\n')
+    .filter((line) => !/^ +\w+ .* --(kube-)?context \S+$/.test(line));
+  const longest = Math.max(...prose.map((line) => line.length));
+  expect(longest).toBeLessThanOrEqual(80);
+  expect(await leaseNames(cluster, namespace)).toEqual([]);
+  await cluster.deleteNamespace(namespace);
+});
+
+test('tells what is wrong with Leases, and the command that mends it', async () => {
+  const role = (name: string) => ({ 'leasehold.dev/role': name });
+  const now = '2026-01-01T00:00:00.000000Z';
+  await fixture().create({
+    metadata: { name: 'dead-1', labels: role('session') },
+    spec: { holderIdentity: 'dead', leaseDurationSeconds: 1, renewTime: now },
+  });
+  for (const [name, holder] of [
+    ['orphan', 'v=1 session=gone-1 uid=u ttl=15 mode=exclusive'],
+    ['blocked', '?'],
+  ] as const) {
+    const annotations = { 'holder.leasehold.dev/0a-1': holder };
+    await fixture().create({ metadata: { name, labels: role('lock'), annotations } });
+  }
+  // Once it has been silent for two ttl, on the server's clock.
+  const all = await eventually('a warning', async () => {
+    const all = await findings(1);
+    return found('sessions', all)?.level === 'warning' ? all : undefined;
+  });
+  const remedies = all.map(({ remedy }) => remedy);
+  const flags = `--kubeconfig ${fixture().environment.KUBECONFIG} --context `;
+  const revoke = `leasehold revoke dead-1 -n ${fixture().namespace} ${flags}`;
+  expect(remedies).toContainEqual(expect.stringContaining(revoke));
+  const release = `leasehold release orphan --force -n ${fixture().namespace}`;
+  expect(remedies).toContainEqual(expect.stringContaining(release));
+  const bad = all.filter(({ level }) => level === 'bad');
+  expect(bad.map(({ check }) => check)).toEqual(['unreadable']);
+  // People see first what is bad, and only then the warnings. From elsewhere they see it, too.
+  const { output } = await fixture().run(...DOCTOR);
+  expect(output).toMatch(/^bad +lock blocked is blocked[^]*^warning /m);
+  expect(output).not.toMatch(/no job is stuck/);
+  const everywhere = await Program.start([...DOCTOR, '-A'], fixture().environment).finished;
+  expect(everywhere.code).toBe(1);
+  expect(everywhere.output.replace(/\s+/g, ' ')).toContain(
+    `bad namespace ${fixture().namespace}: lock blocked is blocked`,
+  );
+  // The commands do mend it.
+  const mended = [
+    await fixture().run('revoke', 'dead-1', '--now', '--yes'),
+    await fixture().run('release', 'orphan', '--force', '--yes'),
+    await fixture().run('release', 'blocked', '--force', '--yes', '--attempt', '0a-1'),
+  ];
+  expect(mended.map(({ code }) => code)).toEqual([0, 0, 0]);
+  const after = await findings(0);
+  expect(found('sessions', after)?.level).toBe('good');
+  expect(found('locks', after)?.level).toBe('good');
+});
+
+onlyIf(!isEmbedded).test('tells what is not permitted, with the rule to add', async () => {
+  const { cluster, namespace } = fixture();
+  const { kubeconfig } = await fixture().pod('candidate', 'candidate');
+  const bad = (await findings(1, '--kubeconfig', kubeconfig)).filter(
+    ({ level }) => level === 'bad',
+  );
+  expect(bad.map(({ data }) => data?.use)).toEqual(['locks (exec)', 'elections (elect)']);
+  expect(bad[0]?.remedy).toContain('apiGroups: ["coordination.k8s.io"], resources: ["leases"]');
+  const subject = { kind: 'ServiceAccount', name: 'candidate', namespace } as const;
+  await cluster.grant(namespace, subject, [
+    {
+      apiGroups: ['coordination.k8s.io'],
+      resources: ['leases'],
+      verbs: ['get', 'watch', 'create', 'update'],
+    },
+  ]);
+  const candidate = await findings(0, '--kubeconfig', kubeconfig);
+  // Who may not look everywhere is not told that there is none.
+  for (const optional of ['operator', 'guard']) {
+    const unknown = { level: 'info', data: { installed: null } };
+    expect(found(optional, candidate)).toMatchObject(unknown);
+  }
+  const unseen = { level: 'warning', remedy: expect.any(String) as string };
+  expect(found('leases', candidate)).toMatchObject(unseen);
+  const owner = { identity: 'candidate', pod: 'candidate' };
+  expect(found('session-owner', candidate)?.data).toMatchObject(owner);
+  expect(found('latency', candidate)?.level).not.toBe('warning');
+});
+
+test('finds an operator in any namespace', async () => {
+  const { cluster } = fixture();
+  const namespace = await cluster.createNamespace();
+  // What renewTime says is of the leader's clock; the server tells when it was written.
+  const renewTime = '2020-01-01T00:00:00.000000Z';
+  const spec = { holderIdentity: 'operator-1', leaseDurationSeconds: 3_600, renewTime };
+  const metadata = { name: 'leasehold-operator' };
+  await cluster.expect('POST', leasePath(namespace), { metadata, spec });
+  const operator = found('operator', await findings(0));
+  await cluster.deleteNamespace(namespace);
+  expect(operator).toMatchObject({ level: 'good', data: { installed: true, running: true } });
+});
+
+onlyIf(!isEmbedded).test('tells whether the guard guards the namespace', async () => {
+  await using guarded = await Guarded.open();
+  const { namespace } = fixture();
+  expect(found('guard', await findings(0))).toMatchObject({
+    level: 'info',
+    remedy: expect.stringContaining(
+      `kubectl label namespace ${namespace} leasehold.dev/guard=warn`,
+    ) as string,
+    data: { installed: true, enforced: false },
+  });
+  expect(found('guard', await findings(0, '-n', guarded.namespace))).toMatchObject({
+    level: 'good',
+    data: { installed: true, enforced: true },
+  });
+});
+
+test('stops where there is nothing to ask', async () => {
+  const { cluster } = fixture();
+  const missing = await findings(1, '--kubeconfig', '/nonexistent');
+  expect(missing.at(-1)).toMatchObject({ check: 'configuration', level: 'bad' });
+  const absent = await findings(1, '-n', 'absent');
+  expect(absent.at(-1)).toMatchObject({ check: 'namespace', level: 'bad' });
+  const nobody = `https://127.0.0.1:${String(await freePort())}`;
+  const elsewhere = cluster.kubeconfig().replace(cluster.url, nobody);
+  const unreachable = await findings(1, '--kubeconfig', await fixture().file(elsewhere));
+  expect(unreachable.at(-1)).toMatchObject({ check: 'reachable', level: 'bad' });
+  const stranger = await fixture().file(cluster.kubeconfig({ token: 'x' }));
+  expect(found('identity', await findings(1, '--kubeconfig', stranger))?.level).toBe('bad');
+});

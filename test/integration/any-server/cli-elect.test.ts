@@ -1,0 +1,124 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { expect, test } from 'vitest';
+import { useFixture } from '../../support/fixture.ts';
+import { childrenOf, eventually, isAlive } from '../../../harness/process/program.ts';
+
+const fixture = useFixture();
+const SHOW = 'echo "pid $$ $LEASEHOLD_ELECTION $LEASEHOLD_IDENTITY $LEASEHOLD_FENCE"';
+
+test('runs the command while it leads, resigns, and ends with its exit code', async () => {
+  const script = `${SHOW}; read line; exit 6`;
+  const words = ['elect', 'simple', '--identity', 'me', '--', 'sh', '-c', script];
+  const program = fixture().start(...words);
+  await program.printed(/pid \d+ simple me [1-9]\d*\n/);
+  expect((await fixture().lease('simple'))?.spec?.holderIdentity).toBe('me');
+  expect(await program.goOn()).toMatchObject({ code: 6, errors: '' });
+  expect((await fixture().lease('simple'))?.spec?.holderIdentity).toBe('');
+});
+
+test('one leads, and the next one takes over when it is told to end', async () => {
+  const words = ['elect', 'two', '--', 'sh', '-c', `${SHOW}; exec sleep 1000`];
+  const programs = [fixture().start(...words), fixture().start(...words)] as const;
+  const led = (): boolean[] => programs.map((program) => program.output.includes('pid'));
+  await eventually('a leader', () => led().includes(true));
+  const leader = programs[led()[0] ? 0 : 1];
+  const other = programs[led()[0] ? 1 : 0];
+  const before = await leader.printed(/ (\d+)\n/);
+  expect(await leader.end()).toMatchObject({ code: 143 });
+  const after = await other.printed(/ (\d+)\n/);
+  expect(BigInt(after[1] ?? 0)).toBeGreaterThan(BigInt(before[1] ?? 0));
+  expect(await other.end()).toMatchObject({ code: 143 });
+});
+
+test('ends the command when the term is lost, and starts it again with the next term', async () => {
+  const words = ['elect', 'lost', '--', 'sh', '-c', `${SHOW}; exec sleep 1000`];
+  const program = fixture().start(...words);
+  const [, first, fence] = await program.printed(/pid (\d+) \S+ \S+ (\d+)\n/);
+  await fixture().deleteLease('lost');
+  const [, second, nextFence] = await program.printed(/\npid (\d+) \S+ \S+ (\d+)\n/);
+  expect(isAlive(Number(first))).toBe(false);
+  expect(isAlive(Number(second))).toBe(true);
+  expect(BigInt(nextFence ?? 0)).toBeGreaterThan(BigInt(fence ?? 0));
+  const { code, errors } = await program.end();
+  expect(code).toBe(143);
+  expect(errors).toMatch(/^leasehold: leadership of lost was lost: .*; the command was ended\n$/);
+});
+
+test('a signal ends the campaign of a candidate that does not lead', async () => {
+  const leader = fixture().start('elect', 'taken', '--', 'sh', '-c', `${SHOW}; read line`);
+  await leader.printed(/pid/);
+  const candidate = fixture().start('elect', 'taken', '--', 'echo', 'no');
+  // Its watchdog is started when it begins to stand.
+  await eventually('the campaign', () => childrenOf(candidate.pid).length === 1);
+  expect(await candidate.end('SIGINT')).toMatchObject({ code: 130, output: '' });
+  expect(await leader.goOn()).toMatchObject({ code: 0 });
+});
+
+/** Asks `leasehold elect --http`; undefined if it does not serve. */
+async function ask(port: string, path: string, method = 'GET') {
+  const answer = await fetch(`http://127.0.0.1:${port}${path}`, { method }).catch(() => undefined);
+  return answer && { status: answer.status, body: await answer.text() };
+}
+
+test('without a command it tells other programs who leads, and resigns when it is told to end', async () => {
+  const stand = async (identity: string) => {
+    const words = ['elect', 'asked', '--identity', identity, '--http', 'localhost:0'];
+    const program = fixture().start(...words);
+    const [, port = ''] = await program.said(/at port (\d+)\n/);
+    return { program, port };
+  };
+  const first = await stand('first');
+  await eventually('a leader', async () => (await ask(first.port, '/leader'))?.status === 200);
+  const second = await stand('second');
+  const told = { status: 200, body: '{"name":"first"}' };
+  await eventually('its name', async () => (await ask(second.port, '/'))?.body === told.body);
+  expect(await ask(first.port, '/')).toEqual(told);
+  expect(await ask(second.port, '/leader')).toEqual({ status: 503, body: 'does not lead\n' });
+  expect(await ask(second.port, '/', 'HEAD')).toEqual({ status: 200, body: '' });
+
+  first.program.child.kill('SIGTERM');
+  await eventually(
+    'another answer',
+    async () => (await ask(first.port, '/leader'))?.status === 503,
+  );
+  expect(await first.program.finished).toMatchObject({ code: 0, output: '' });
+  await eventually('the next', async () => (await ask(second.port, '/leader'))?.status === 200);
+  expect(await second.program.end('SIGINT')).toMatchObject({ code: 0 });
+  expect((await fixture().lease('asked'))?.spec?.holderIdentity).toBe('');
+});
+
+test('beside a command it answers, too', async () => {
+  const words = ['elect', 'beside', '--identity', 'me', '--http', '127.0.0.1:0'];
+  // It resigns only when its last response has expired: after 1 s with these durations.
+  const times = ['--lease-duration', '61s', '--renew-deadline', '60s'];
+  const program = fixture().start(
+    ...words,
+    ...times,
+    '--',
+    'sh',
+    '-c',
+    `${SHOW}; read line; exit 6`,
+  );
+  await program.printed(/pid/);
+  const [, port = ''] = await program.said(/at port (\d+)\n/);
+  expect(await ask(port, '/leader')).toEqual({ status: 200, body: 'leads\n' });
+  // Programs in other containers rely on its answers, but not on those of the next leader.
+  const container = async () =>
+    (await fixture().mustLease('beside')).metadata.annotations?.['leasehold.dev/container'];
+  expect(await container()).toBe('*');
+  expect(await program.goOn()).toMatchObject({ code: 6 });
+  await fixture().run('elect', 'beside', '--', 'true');
+  expect(await container()).toBeUndefined();
+});
+
+test('at an address in use it says so in one line', async () => {
+  const server = createServer().listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const { port } = server.address() as AddressInfo;
+  const ended = await fixture().run('elect', 'nothing', '--http', `127.0.0.1:${String(port)}`);
+  server.close();
+  expect(ended).toMatchObject({ code: 71, output: '' });
+  expect(ended.errors).toMatch(/^leasehold: cannot serve at this address .*EADDRINUSE.*\n$/);
+});

@@ -1,0 +1,99 @@
+/** Repair commands that observe another process for a few seconds, or wait for renewals. */
+import { expect, test } from 'vitest';
+import { useFixture } from '../../support/fixture.ts';
+import { childrenOf, eventually } from '../../../harness/process/program.ts';
+import { client } from '../../../harness/cluster/helpers.ts';
+
+const fixture = useFixture();
+const SHOW = 'echo "pid $$ $LEASEHOLD_FENCE"';
+const TIMES = ['--lease-duration', '8s', '--renew-deadline', '6s', '--retry-period', '300ms'];
+
+test('release --ask reports that the holder has released the lock', async () => {
+  const { cluster, namespace } = fixture();
+  const { leasehold } = await client(cluster, namespace, { identity: 'kind' });
+  const held = await leasehold.lock('given-up').acquire();
+  held.releaseRequested.addEventListener('abort', () => void held.release(), { once: true });
+  const asked = await fixture().run('release', 'given-up', '--ask', '--yes');
+  expect(asked).toMatchObject({ code: 0, errors: '' });
+  expect(asked.output).toMatch(/^It was released\.$/m);
+  await leasehold.close();
+});
+
+test('revoke reports that the session still renews', async () => {
+  const program = fixture().start(
+    'exec',
+    'living',
+    '--ttl',
+    '15s',
+    '--',
+    'sh',
+    '-c',
+    `${SHOW}; read line`,
+  );
+  await program.printed(/pid/);
+  const session = (await fixture().mustLease('living')).spec?.holderIdentity ?? '';
+  const words = ['revoke', session, '--yes'];
+  const dry = await fixture().run(...words, '--dry-run');
+  expect(dry.output).toMatch(/WARNING: its process (lives|renewed \d+s ago, and may live)/);
+  const revoked = await fixture().json(0, ...words);
+  expect(revoked).toMatchObject({ seenRenewing: true, result: 'revoked' });
+  expect(await program.finished).toMatchObject({ code: 79 });
+});
+
+test('resign ends a term in order: the command ends first, and then the next candidate leads', async () => {
+  const script = `trap 'echo ended; exit' TERM; ${SHOW}; while :; do sleep 0.05; done`;
+  const words = (identity: string, command: string): string[] => [
+    ...['elect', 'orderly', '--lease-duration', '30s', '--renew-deadline', '20s'],
+    ...['--retry-period', '5s', '--identity', identity, '--', 'sh', '-c', command],
+  ];
+  const first = fixture().start(...words('one', script));
+  await first.printed(/pid/);
+  const second = fixture().start(...words('two', `${SHOW}; read line`));
+  // Its watchdog is started when it begins to stand.
+  await eventually('the campaign', () => childrenOf(second.pid).length === 1);
+  const timeout = ['--timeout', '60s'];
+  const resigned = await fixture().run('resign', 'orderly', '--to', 'two', '--yes', ...timeout);
+  expect(resigned).toMatchObject({ code: 0, errors: '' });
+  expect(resigned.output).toMatch(/one does not lead any more; two leads now/);
+  await first.printed(/ended\n$/);
+  await second.printed(/pid/);
+  const { annotations = {} } = (await fixture().mustLease('orderly')).metadata;
+  expect(Object.keys(annotations)).toEqual(['leasehold.dev/last-term']);
+  expect((await fixture().run('describe', 'orderly')).output).toMatch(
+    /^Before +one\n +Ended +\d+s ago, at .*: it was asked to resign$/m,
+  );
+  expect(await fixture().eventsAbout('orderly')).toEqual(['AskedToResign']);
+  expect((await first.end()).errors).toMatch(
+    /leasehold: leadership of orderly was asked to resign; the command was ended\n$/,
+  );
+  expect(await second.goOn()).toMatchObject({ code: 0 });
+});
+
+test('resign leaves the command all the time that it takes to end', async () => {
+  const script = `trap 'echo asked; read line; echo "finished $line"; exit' TERM; ${SHOW}; while :; do sleep 0.05; done`;
+  const leader = fixture().start('elect', 'busy', ...TIMES, '--', 'sh', '-c', script);
+  await leader.printed(/pid/);
+  const resigning = fixture().start('resign', 'busy', '--yes', '--timeout', '60s');
+  await leader.printed(/asked/);
+  const renewed = async (): Promise<number> =>
+    Date.parse((await fixture().mustLease('busy')).spec?.renewTime ?? '');
+  const before = await renewed();
+  await eventually('renewals for a lease duration', async () => (await renewed()) > before + 8_000);
+  leader.write('the batch\n');
+  await leader.printed(/finished the batch/);
+  expect(await resigning.finished).toMatchObject({ code: 0 });
+  leader.child.kill('SIGTERM');
+  leader.write('nothing\n');
+  expect(await leader.finished).toMatchObject({ signal: null });
+});
+
+// The remaining processes are killed after about one lease duration.
+test('resign does not wait for what the command leaves running', async () => {
+  const stubborn = `trap '' TERM; while :; do sleep 0.05; done`;
+  const script = `(${stubborn}) & ${SHOW}; wait`;
+  const leader = fixture().start('elect', 'leaving', ...TIMES, '--', 'sh', '-c', script);
+  await leader.printed(/pid/);
+  const resigned = await fixture().run('resign', 'leaving', '--yes', '--timeout', '60s');
+  expect(resigned).toMatchObject({ code: 0 });
+  await leader.end();
+});

@@ -1,0 +1,25 @@
+import { expect, test } from 'vitest';
+import { applicationRules } from '../../../harness/cluster/application.ts';
+import { freePort } from '../../../harness/process/ports.ts';
+import { useFixture } from '../../support/fixture.ts';
+import { eventually } from '../../../harness/process/program.ts';
+
+const fixture = useFixture();
+
+test('a lock server on a laptop takes no locks from Pods that it cannot reach', async () => {
+  const { kubeconfig } = await fixture().pod('orders-1', 'orders', applicationRules());
+  const address = ['--advertise', `127.0.0.1:${String(await freePort())}`];
+  // The server outside gives up after this TTL.
+  const inPod = fixture().serve('orders', '--ttl', '5s', ...address, '--kubeconfig', kubeconfig);
+  await eventually('the server', async () => {
+    const { output } = await fixture().run('ls');
+    return /^orders +serving +1 +16 of 16$/m.test(output);
+  });
+  const outside = await fixture().run('server', 'orders', '--port', '0', '--http-port', '0');
+  expect(outside.code).toBe(69);
+  expect(outside.errors).toMatch(
+    /applications in the cluster cannot reach a server of orders here/,
+  );
+  expect((await fixture().run('ls')).output).toMatch(/^orders +serving +1 +16 of 16$/m);
+  await inPod.end();
+});

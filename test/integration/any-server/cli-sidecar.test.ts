@@ -1,0 +1,234 @@
+import { once } from 'node:events';
+import { createServer, request, type IncomingMessage, type OutgoingHttpHeaders } from 'node:http';
+import { connect as connectTo, type AddressInfo } from 'node:net';
+import { text } from 'node:stream/consumers';
+import { beforeAll, describe, expect, test } from 'vitest';
+import { readPage } from '../../../harness/docs/tables.ts';
+import { useSharedFixture } from '../../support/fixture.ts';
+import { eventually, Program } from '../../../harness/process/program.ts';
+import { client, type Client } from '../../../harness/cluster/helpers.ts';
+
+const fixture = useSharedFixture();
+let sidecar: Sidecar;
+let node: Client;
+
+interface Sidecar {
+  readonly program: Program;
+  readonly port: string;
+}
+
+/** Its ttl outlasts what a busy machine takes. */
+async function start(): Promise<Sidecar> {
+  const program = fixture().start('sidecar', '--port', '0', '--ttl', '60s');
+  const [, port = ''] = await program.said(/127\.0\.0\.1:(\d+)\n/);
+  return { program, port };
+}
+
+beforeAll(async () => {
+  const { cluster, namespace } = fixture();
+  [sidecar, node] = await Promise.all([start(), client(cluster, namespace)]);
+  return () => node.leasehold.close();
+});
+
+interface Options {
+  readonly headers?: OutgoingHttpHeaders;
+  readonly body?: string;
+  readonly to?: Sidecar;
+}
+
+/** Asks as a program in another language: `POST /locks/x`. */
+async function ask(what: string, { headers = {}, body = '', to = sidecar }: Options = {}) {
+  const [method = '', path = ''] = what.split(' ');
+  const asking = request({ host: '127.0.0.1', port: to.port, method, path, headers });
+  asking.end(body);
+  const [answer] = (await once(asking, 'response')) as [IncomingMessage];
+  const told = await text(answer);
+  const isJson = answer.headers['content-type'] === 'application/json' && told !== '';
+  const json = isJson ? (JSON.parse(told) as Record<string, unknown>) : {};
+  return { status: answer.statusCode, headers: answer.headers, text: told, json };
+}
+
+test('tells the operator that its own end proves nothing about its programs', async () => {
+  await ask('POST /locks/relied?id=relied');
+  await eventually('a term', async () => (await ask('GET /leader/led')).status === 200);
+  const session = (await fixture().mustLease('relied')).spec?.holderIdentity ?? '';
+  for (const name of [session, 'led']) {
+    const { annotations } = (await fixture().mustLease(name)).metadata;
+    expect(annotations).toMatchObject({ 'leasehold.dev/container': '*' });
+  }
+  await ask('DELETE /locks/relied/relied');
+});
+
+test('a program shares a lock with a Node client', async () => {
+  const taken = await ask('POST /locks/shared%2Fa?id=first&metadata=%7B%22job%22%3A7%7D');
+  expect(taken).toMatchObject({
+    status: 200,
+    json: { id: 'first', name: 'shared/a', releaseRequested: null },
+    headers: { 'leasehold-id': 'first', 'leasehold-fence': taken.json.fence },
+  });
+  const lock = node.leasehold.lock('shared/a');
+  expect(await lock.tryAcquire()).toBeUndefined();
+  const { json: status } = await ask('GET /locks/shared%2Fa');
+  expect(status).toMatchObject({ held: true, holders: [{ metadata: { job: 7 } }] });
+  const next = lock.acquire();
+  const news = ask('GET /locks/shared%2Fa/first?wait=4m');
+  await lock.requestRelease({ reason: 'a deployment' });
+  expect((await news).json.releaseRequested).toMatch(/a deployment/);
+  expect(await ask('DELETE /locks/shared%2Fa/first')).toMatchObject({ status: 200 });
+  const held = await next;
+  expect(held.fence).toBeGreaterThan(BigInt(taken.json.fence as string));
+
+  expect(await ask('POST /locks/shared%2Fa?wait=0')).toMatchObject({
+    ...{ status: 423, json: { code: 'TIMEOUT' } },
+  });
+  const body = JSON.stringify({ id: 'second', wait: '4m', hold: 60_000 });
+  const again = ask('POST /locks/shared%2Fa', { body, headers: { accept: 'text/plain' } });
+  await eventually('its wait', async () => (await lock.status()).waiting === 1);
+  await held.release();
+  expect((await again).text).toMatch(/^[1-9]\d*\n$/);
+  expect(await ask('PUT /locks/shared%2Fa/second')).toMatchObject({ status: 200 });
+  await ask('DELETE /locks/shared%2Fa/second');
+});
+
+test('a program that gives up leaves the queue', async () => {
+  const held = await node.leasehold.lock('left').acquire();
+  const asking = request({ port: sidecar.port, method: 'POST', path: '/locks/left?wait=4m' });
+  asking.on('error', () => undefined);
+  asking.end();
+  const waiting = async () => (await node.leasehold.lock('left').status()).waiting;
+  await eventually('its wait', async () => (await waiting()) === 1);
+  asking.destroy();
+  await eventually('its end', async () => (await waiting()) === 0);
+  await held.release();
+});
+
+test('tells who leads, and stands for the election itself', async () => {
+  const answer = await ask('GET /leader/reports');
+  expect(answer.status).toBe(200);
+  expect(answer.json.name).not.toBe('');
+  const asText = await ask('GET /leader/reports', { headers: { accept: 'text/plain' } });
+  expect(asText.text).toBe('leads\n');
+  expect((await fixture().mustLease('reports')).spec?.holderIdentity).toBeTruthy();
+});
+
+test('a program runs a tick that a Node client then skips', async () => {
+  const started = await ask('POST /jobs/yearly?id=run&cron=0+0+1+1+*&atMost=10m&hold=4m');
+  expect(started).toMatchObject({
+    status: 200,
+    headers: { 'leasehold-tick': started.json.tick, 'leasehold-try-number': '1' },
+  });
+  expect(await ask('DELETE /jobs/yearly/run')).toMatchObject({ status: 200 });
+  const job = node.leasehold.job('yearly', { cron: '0 0 1 1 *', atMost: '10m' });
+  expect(await job.tryRun(() => 'ran')).toBeUndefined();
+});
+
+test('atLeast outlasts the release', async () => {
+  const take = 'POST /locks/once?wait=0&atLeast=1h';
+  const { json } = await ask(take);
+  expect(await ask(`DELETE /locks/once/${String(json.id)}`)).toMatchObject({ status: 200 });
+  expect(await ask(take)).toMatchObject({ status: 423 });
+});
+
+describe('Pods that share localhost', () => {
+  const probe = (uid: string, port: string) =>
+    Program.start(['probe'], { LEASEHOLD_POD_UID: uid, LEASEHOLD_SIDECAR_PORT: port }).finished;
+
+  test.each([
+    ['sidecar', '--port', '0'],
+    ['elect', 'probed', '--http', '127.0.0.1:0'],
+  ])('the probe passes only on its own %s', async (...words) => {
+    const { namespace, environment } = fixture();
+    const program = Program.start([...words, '-n', namespace], {
+      ...environment,
+      LEASEHOLD_POD_UID: 'own',
+    });
+    const [, port = ''] = await program.said(/(?:127\.0\.0\.1:|at port )(\d+)\n/);
+    const [own, other] = await Promise.all([probe('own', port), probe('other', port)]);
+    expect(own).toMatchObject({ code: 0, errors: '' });
+    expect(other.code).toBe(1);
+    expect(other.errors).toContain('belongs to the sidecar of Pod own');
+    await program.end();
+  });
+
+  test('the probe fails on another program that responds with 200', async () => {
+    await using server = createServer((_, response) => void response.end('ok')).listen(
+      0,
+      '127.0.0.1',
+    );
+    await once(server, 'listening');
+    const { port } = server.address() as AddressInfo;
+    expect(await probe('own', String(port))).toMatchObject({ code: 1 });
+  });
+
+  test('a sidecar grants no lock to an unknown program after one for another namespace wanted its port', async () => {
+    const to = await start();
+    const words = ['sidecar', '--port', to.port, '-n', 'default'];
+    expect(await Program.start(words, fixture().environment).finished).toMatchObject({ code: 71 });
+    expect(await ask('POST /locks/stranger', { to })).toMatchObject({ status: 421 });
+    await to.program.end();
+  });
+});
+
+test('describes itself', async () => {
+  const { json } = await ask('GET /openapi.json');
+  expect(json).toEqual(JSON.parse(readPage('src/sidecar/openapi.json')));
+  expect(await ask('GET /healthz')).toMatchObject({ status: 200, text: 'ok\n' });
+});
+
+describe('refuses', () => {
+  test.each([
+    [400, 'INVALID_ARGUMENT', 'POST /locks/x', { body: 'hold=30s' }],
+    [403, 'FORBIDDEN', 'GET /healthz', { headers: { host: 'attacker.example' } }],
+    [403, 'FORBIDDEN', 'POST /locks/x', { headers: { origin: 'http://localhost:7117' } }],
+    [403, 'FORBIDDEN', 'GET /leader/x', { headers: { 'sec-fetch-site': 'cross-site' } }],
+    [404, 'INVALID_ARGUMENT', 'GET /lock/x', {}],
+    [405, 'INVALID_ARGUMENT', 'PUT /locks/x', {}],
+    [413, 'INVALID_ARGUMENT', 'POST /locks/x', { body: ' '.repeat(5_000_000) }],
+    [431, 'INVALID_ARGUMENT', `GET /locks/${'x'.repeat(20_000)}`, {}],
+  ])('with %i and %s', async (status, code, what, options: Options) => {
+    const refused = await ask(what, options);
+    expect(refused).toMatchObject({ status, json: { code } });
+    expect(refused.json.message).toMatch(/\w+ \w+/);
+  });
+
+  test('with text, if the program asks for it', async () => {
+    const headers = { accept: 'text/plain' };
+    expect((await ask('PUT /locks/x/unknown', { headers })).text).toMatch(/^LOST: .*\n$/);
+  });
+
+  test('what is no HTTP', async () => {
+    const socket = connectTo(Number(sidecar.port), '127.0.0.1');
+    socket.write('lock x\r\n\r\n');
+    expect(await text(socket)).toMatch(/^HTTP\/1\.1 400 .*"code":"INVALID_ARGUMENT"/s);
+  });
+
+  test('a port that is in use', async () => {
+    const ended = await fixture().run('sidecar', '--port', sidecar.port);
+    expect(ended).toMatchObject({ code: 71, output: '' });
+    expect(ended.errors).toMatch(/^leasehold: cannot serve at this address .*EADDRINUSE.*\n$/);
+  });
+});
+
+test('told to end, it takes no locks, and ends when programs have released theirs', async () => {
+  const to = await start();
+  await ask('POST /locks/ending?id=a&hold=4m', { to });
+  const news = ask('GET /locks/ending/a?wait=4m', { to });
+  to.program.child.kill('SIGTERM');
+  expect((await news).json.releaseRequested).toBe('the sidecar ends');
+  expect(await ask('POST /locks/other', { to })).toMatchObject({
+    ...{ status: 503, json: { code: 'CLOSED' }, headers: { 'retry-after': '1' } },
+  });
+  expect(await ask('PUT /locks/ending/a', { to })).toMatchObject({ status: 200 });
+  await ask('DELETE /locks/ending/a', { to });
+  expect(await to.program.finished).toMatchObject({ code: 0, output: '' });
+  const held = await node.leasehold.lock('ending').tryAcquire();
+  expect(held?.valid).toBe(true);
+});
+
+test('a second signal ends it at once', async () => {
+  const to = await start();
+  await ask('POST /locks/twice?id=a&hold=4m', { to });
+  to.program.child.kill('SIGINT');
+  await eventually('its end', async () => (await ask('POST /locks/other', { to })).status === 503);
+  expect(await to.program.end()).toMatchObject({ code: 143 });
+});

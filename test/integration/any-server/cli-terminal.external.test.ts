@@ -1,0 +1,153 @@
+import { expect, test } from 'vitest';
+import { leaseName } from '../../../src/protocol/lease-name.ts';
+import { useFixture } from '../../support/fixture.ts';
+import { MAIN, Program, eventually, isAlive } from '../../../harness/process/program.ts';
+import { needs, TERMINAL } from '../../support/conditions.ts';
+import { LONG_TTL } from '../../../harness/util/durations.ts';
+
+const fixture = useFixture();
+const ECHO = 'echo up; while read line; do echo "got $line"; done';
+
+function start(lock: string, script: string): Program {
+  const { namespace, environment } = fixture();
+  const words = ['exec', lock, '-n', namespace, '--ttl', LONG_TTL, '--', 'sh', '-c', script];
+  return Program.startInTerminal(words, environment);
+}
+
+async function typeThrough(program: Program): Promise<void> {
+  await program.printed(/up/);
+  program.write('\u001a');
+  program.write('words\r');
+  await program.printed(/got words/);
+  program.write('\u0004');
+  expect(await program.finished).toMatchObject({ code: 0 });
+}
+
+needs(TERMINAL).describe('in a terminal', () => {
+  test('the command has the terminal, and Ctrl-C is for it alone', async () => {
+    const script =
+      'trap "echo interrupted; exit 5" INT; test -t 0 && test -t 1 && echo up; read line';
+    const program = start('ctrl-c', script);
+    await program.printed(/up/);
+    const next = start('ctrl-c', 'echo next');
+    await next.printed(/^leasehold: lock ctrl-c is taken: waiting for it/);
+    program.write('\u0003');
+    expect(await program.finished).toMatchObject({ code: 5 });
+    expect(program.output.match(/interrupted/g)).toHaveLength(1);
+    await next.printed(/next/);
+  });
+
+  test('the command reads from the terminal, in a process group of its own', async () => {
+    const script =
+      'set -- $(cat /proc/$$/stat); echo "leader $(($1 == $5)) foreground $(($5 == $8))"; read line; echo "got $line"';
+    const program = start('reads', script);
+    await program.printed(/leader 1 foreground 1/);
+    program.write('words\r');
+    await program.printed(/got words/);
+    expect(await program.finished).toMatchObject({ code: 0 });
+  });
+
+  // Jobs of a shell have process groups of their own.
+  test.each([
+    ['the command', 'echo "pid $$"; exec sleep 1000'],
+    ['jobs of a shell', 'set -m; sleep 1000 & echo "pid $!"; wait'],
+  ])('a deleted Lease ends %s there too', async (what, script) => {
+    const program = start(what, script);
+    const [, id] = await program.printed(/pid (\d+)/);
+    await fixture().deleteLease(leaseName(what).lease);
+    expect(await program.finished).toMatchObject({ code: 79 });
+    expect(isAlive(Number(id))).toBe(false);
+  });
+
+  test('Ctrl-Z does nothing where no shell could let the command go on', async () => {
+    await typeThrough(start('ctrl-z', ECHO));
+  });
+
+  test('nor where what has started leasehold does not see it stop, as a script', async () => {
+    const { namespace, environment } = fixture();
+    const words = ['exec', 'ctrl-z-in-script', '-n', namespace, '--', 'sh', '-c', ECHO];
+    const within = ['run', '--', process.execPath, MAIN, ...words];
+    await typeThrough(Program.startInTerminal(within, environment));
+  });
+
+  test('a shell has the terminal back after Ctrl-Z, and lets the command go on with fg', async () => {
+    const { namespace, environment } = fixture();
+    const shell = Program.spawn('script', ['-qefc', 'exec sh -i', '/dev/null'], {
+      ...environment,
+      SHELL: '/bin/sh',
+    });
+    shell.write(`${process.execPath} ${MAIN} exec job -n ${namespace} -- sh -c '${ECHO}'\r`);
+    await shell.printed(/up\r/);
+    shell.write('\u001a');
+    await shell.printed(/Stopped/);
+    shell.write('fg\r');
+    shell.write('words\r');
+    await shell.printed(/got words/);
+    shell.write('\u0004');
+    shell.write('exit 3\r');
+    expect(await shell.finished).toMatchObject({ code: 3 });
+  });
+
+  test('the command ends when the terminal is closed', async () => {
+    const program = start('closed', 'echo "pid $$"; exec sleep 1000');
+    const [, id] = await program.printed(/pid (\d+)/);
+    program.child.kill('SIGKILL');
+    await eventually('the end of the command', () => !isAlive(Number(id)));
+    await eventually('the release', async () => (await fixture().lease('closed')) === undefined);
+  });
+});
+
+needs(TERMINAL).describe('in a terminal, leasehold', () => {
+  test('release --force asks for confirmation, and accepts only yes', async () => {
+    const { namespace, environment } = fixture();
+    const program = fixture().start('exec', 'asked', '--', 'sh', '-c', ECHO);
+    await program.printed(/up/);
+    const words = ['release', 'asked', '-n', namespace, '--force'];
+    for (const answer of ['n', '', 'yesterday', '\u0004']) {
+      const asked = Program.startInTerminal(words, environment);
+      await asked.printed(/Take the lock from it\? \[y\/N\]/);
+      asked.write(answer === '\u0004' ? answer : `${answer}\r`);
+      expect(await asked.finished).toMatchObject({ code: 80 });
+      expect(asked.output).toMatch(/nothing was changed\s*$/);
+    }
+    const interrupted = Program.startInTerminal(words, environment);
+    await interrupted.printed(/\[y\/N\]/);
+    interrupted.write('\u0003');
+    expect(await interrupted.finished).toMatchObject({ code: 130 });
+    const asked = Program.startInTerminal(words, environment);
+    await asked.printed(/\[y\/N\]/);
+    asked.write('y\r');
+    expect(await asked.finished).toMatchObject({ code: 0 });
+    expect(await program.finished).toMatchObject({ code: 79 });
+  });
+
+  test('ls has colours, and none with NO_COLOR', async () => {
+    const { namespace, environment } = fixture();
+    const labels = { 'leasehold.dev/role': 'lock' };
+    const annotations = { 'holder.leasehold.dev/x-1': 'garbled' };
+    await fixture().create({ metadata: { name: 'blocked', labels, annotations } });
+    const inTerminal = async (variables: Record<string, string>): Promise<string> => {
+      const all = { ...environment, TERM: 'xterm', ...variables };
+      const { output } = await Program.startInTerminal(['ls', '-n', namespace], all).finished;
+      return output;
+    };
+    expect(await inTerminal({ NO_COLOR: '' })).toContain('\u001b[31munreadable');
+    const plain = await inTerminal({ NO_COLOR: '1' });
+    expect(plain).toContain('unreadable');
+    expect(plain).not.toContain('\u001b');
+  });
+
+  test('run gives the terminal to its command, which receives Ctrl-C once', async () => {
+    const script =
+      'trap "echo interrupted" INT; echo up; while ! read -r line; do :; done; echo "$line"; exit 5';
+    const program = Program.startInTerminal(['run', '--', 'sh', '-c', script], {});
+    await program.printed(/up/);
+    program.write('\x03');
+    await program.printed(/interrupted/);
+    program.write('typed\n');
+    const { code, output } = await program.finished;
+    expect(code).toBe(5);
+    expect(output).toMatch(/typed/);
+    expect(output.match(/interrupted/g)).toHaveLength(1);
+  });
+});

@@ -1,0 +1,98 @@
+import { expect, onTestFinished, test } from 'vitest';
+import type { Change } from '../../../src/inspect/views.ts';
+import { microTime } from '../../../src/protocol/lease.ts';
+import { ApiServer } from '../../../src/testing/index.ts';
+import { useFixture } from '../../support/fixture.ts';
+import { Program } from '../../../harness/process/program.ts';
+import { freePort } from '../../../harness/process/ports.ts';
+import { client } from '../../../harness/cluster/helpers.ts';
+
+const fixture = useFixture();
+
+/** Until it has listed: what comes after that it tells. */
+async function watching(...words: string[]): Promise<Program> {
+  const program = fixture().start('watch', ...words);
+  await program.said(/watching/);
+  return program;
+}
+
+test('tells what happens to a lock, and ends on SIGINT', async () => {
+  const { cluster, namespace } = fixture();
+  const program = await watching('watched', '-o', 'json');
+  const one = await client(cluster, namespace, { identity: 'one' });
+  const two = await client(cluster, namespace, { identity: 'two' });
+  const held = await one.leasehold.lock('watched').acquire();
+  const next = two.leasehold.lock('watched').acquire();
+  await two.event('waiting');
+  await held.release();
+  await (await next).release();
+  await one.leasehold.close();
+  await two.leasehold.close();
+  await program.printed(/"type":"released"[^]*"type":"released"/);
+  const { code, output } = await program.end('SIGINT');
+  expect(code).toBe(130);
+  const changes = output
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line) as Change);
+  expect(changes.map(({ type, process }) => `${type} ${process ?? ''}`)).toEqual([
+    'acquired one',
+    'waiting two',
+    'released one',
+    'granted two',
+    'released two',
+  ]);
+  expect(changes[3]).toMatchObject({
+    apiVersion: 'cli.leasehold.dev/v1',
+    kind: 'Change',
+    name: 'watched',
+    session: expect.stringMatching(/^two-/) as string,
+    from: expect.stringMatching(/^one-/) as string,
+    waitedSeconds: expect.any(Number) as number,
+  });
+});
+
+test('goes on after a restart of the API server, and tells nothing twice', async () => {
+  let server = await ApiServer.start({ port: await freePort() });
+  onTestFinished(() => server.stop());
+  const elect = (leader: string): void => {
+    const now = microTime(Date.now());
+    const metadata = { name: `of-${leader}`, namespace: 'default', uid: leader };
+    const spec = { holderIdentity: leader, leaseDurationSeconds: 3_600, leaseTransitions: 0 };
+    server.handler.store.put('leases', {
+      apiVersion: 'coordination.k8s.io/v1',
+      kind: 'Lease',
+      metadata,
+      spec: { ...spec, acquireTime: now, renewTime: now },
+    });
+  };
+  const program = Program.start(['watch', '-o', 'json'], {
+    KUBECONFIG: await fixture().file(server.kubeconfig()),
+  });
+  await program.said(/watching namespace/);
+  elect('before');
+  await program.printed(/of-before/);
+  const { port } = server;
+  await server.stop();
+  await program.said(/the API server did not answer/);
+  server = await ApiServer.start({ port, state: server.state() });
+  elect('after');
+  await program.printed(/of-after/);
+  await program.said(/watching again/);
+  const { code, output } = await program.end('SIGINT');
+  expect(code).toBe(130);
+  const lines = output.trim().split('\n');
+  expect(lines.map((line) => (JSON.parse(line) as Change).process)).toEqual(['before', 'after']);
+});
+
+test('ends when its reader does', async () => {
+  const program = await watching('broken-pipe');
+  program.child.stdout?.destroy();
+  const one = await client(fixture().cluster, fixture().namespace, { identity: 'one' });
+  // It learns of that when it next has something to say.
+  while (program.child.exitCode === null) {
+    await one.leasehold.lock('broken-pipe').run(() => Promise.resolve());
+  }
+  expect(await program.finished).toMatchObject({ code: 141 });
+  await one.leasehold.close();
+});

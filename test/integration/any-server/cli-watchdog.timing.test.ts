@@ -1,0 +1,114 @@
+/** Tests of `leasehold exec` in which a TTL runs out in real time. */
+import { expect, onTestFinished, test } from 'vitest';
+import { monotonic } from '../../cluster/chaos/history.ts';
+import { StallWatch, stalledWithin } from '../../cluster/chaos/stalls.ts';
+import { useFixture } from '../../support/fixture.ts';
+import { MAIN, childOf, eventually, isAlive, sayIfAlive, type Program } from '../../../harness/process/program.ts';
+import { STUBBORN } from './stubborn.ts';
+
+const fixture = useFixture();
+const TTL_MS = 15_000;
+/** For tests that wait for its end. A holder that stalls for two seconds keeps its lock. */
+const SHORT_TTL_MS = 6_000;
+
+/** Starts it, and resolves with the ids of the command and of its child. */
+async function startStubborn(
+  lock: string,
+  ttlMs = TTL_MS,
+): Promise<{ program: Program; ids: number[] }> {
+  const ttl = `${String(ttlMs)}ms`;
+  const program = fixture().start('exec', lock, '--ttl', ttl, '--', 'sh', '-c', STUBBORN);
+  const [, command, child] = await program.printed(/pid (\d+) (\d+)\n/);
+  return { program, ids: [Number(command), Number(child)] };
+}
+
+/** When the session that holds the lock was last renewed: milliseconds since the epoch. */
+async function lastRenewal(lock: string): Promise<number> {
+  const session = (await fixture().lease(lock))?.spec?.holderIdentity ?? '';
+  return Date.parse((await fixture().lease(session))?.spec?.renewTime ?? '');
+}
+
+const allGone = (ids: readonly number[]) => (): boolean => !ids.some(isAlive);
+
+test('the command and its children are gone within the ttl after exec was killed', async () => {
+  const { program, ids } = await startStubborn('killed');
+  const watch = new StallWatch();
+  onTestFinished(() => watch.stop());
+  const killed = monotonic();
+  program.child.kill('SIGKILL');
+  await eventually('the end of the command', allGone(ids));
+  const gone = Date.now();
+  // While the machine stands still nothing can be seen to end.
+  const stalled = stalledWithin(watch.stalls, killed, monotonic());
+  // Nobody renews any more: what is there is the last one.
+  expect(gone - stalled - (await lastRenewal('killed'))).toBeLessThan(TTL_MS);
+  expect((await program.finished).errors).toMatch(/^leasehold: leasehold itself is gone: .*\n$/);
+});
+
+test('a stopped exec loses its command before another can have the lock', async () => {
+  const { program, ids } = await startStubborn('stopped', SHORT_TTL_MS);
+  const probe = `${ids.map(sayIfAlive).join('; ')}; echo mine`;
+  const next = fixture().start('exec', 'stopped', '--', 'sh', '-c', probe);
+  program.child.kill('SIGSTOP');
+  await eventually('the end of the command', allGone(ids));
+  expect(await next.finished).toMatchObject({ code: 0, output: 'mine\n' });
+  program.child.kill('SIGCONT');
+  const ended = await program.finished;
+  expect(ended.code).toBe(79);
+  expect(ended.errors).toMatch(/^leasehold: .*; the command was ended\n$/);
+});
+
+test.each([false, true])(
+  'a deleted Lease ends even a command that ignores SIGTERM, with its watchdog stopped: %s',
+  async (isStuck) => {
+    const lock = `stubborn-${String(isStuck)}`;
+    const { program, ids } = await startStubborn(lock, SHORT_TTL_MS);
+    const watchdog = childOf(program.pid);
+    if (isStuck) process.kill(watchdog, 'SIGSTOP');
+    await fixture().deleteLease(lock);
+    expect(await program.finished).toMatchObject({ code: 79 });
+    expect(ids.some(isAlive)).toBe(false);
+  },
+);
+
+/** The stubborn command under two locks, and who has the outer one next: prints whether it still runs. */
+async function startNested(
+  lock: string,
+): Promise<{ outer: Program; inner: number; next: Program }> {
+  const within = ['exec', `${lock}-inner`, '-n', fixture().namespace, '--ttl', '60s'];
+  const words = [process.execPath, MAIN, ...within, '--', 'sh', '-c', STUBBORN];
+  const outer = fixture().start('exec', lock, '--ttl', '6s', '--', ...words);
+  const [, ...ids] = await outer.printed(/pid (\d+) (\d+)\n/);
+  const watchdog = childOf(outer.pid);
+  const inner = childOf(watchdog);
+  const probe = `${ids.map(Number).map(sayIfAlive).join('; ')}; echo mine`;
+  return { outer, inner, next: fixture().start('exec', lock, '--', 'sh', '-c', probe) };
+}
+
+test('a command under two locks is gone before another can have the outer one', async () => {
+  const { outer, next } = await startNested('outer');
+  outer.child.kill('SIGKILL');
+  expect(await next.finished).toMatchObject({ code: 0, output: 'mine\n' });
+});
+
+test('nor is the outer one given back while the command of a killed inner exec runs', async () => {
+  const { inner, next } = await startNested('outlived');
+  const watchdog = childOf(inner);
+  process.kill(watchdog, 'SIGSTOP');
+  process.kill(inner, 'SIGKILL');
+  expect(await next.finished).toMatchObject({ code: 0, output: 'mine\n' });
+});
+
+test('--try gets the lock of a holder that was killed, though nobody waits for it', async () => {
+  const { program, ids } = await startStubborn('abandoned', SHORT_TTL_MS);
+  program.child.kill('SIGKILL');
+  await eventually('the end of the command', allGone(ids));
+  const first = await fixture().run('exec', 'abandoned', '--try', '--', 'echo', 'mine');
+  expect([0, 75]).toContain(first.code);
+  await eventually('a try that succeeds', async () => {
+    const next = await fixture().run('exec', 'abandoned', '--try', '--', 'echo', 'mine');
+    expect([0, 75]).toContain(next.code);
+    return next.code === 0 && next.output === 'mine\n';
+  });
+  expect(await fixture().lease('abandoned')).toBeUndefined();
+});

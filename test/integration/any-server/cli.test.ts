@@ -1,0 +1,164 @@
+import { readFile, readdir } from 'node:fs/promises';
+import { join } from 'node:path';
+import { afterEach, describe, expect, test } from 'vitest';
+import { useFixture } from '../../support/fixture.ts';
+import { Program, SOURCE, eventually, isAlive } from '../../../harness/process/program.ts';
+import { passesOn } from './passes-on.ts';
+
+const fixture = useFixture();
+
+/** Prints its process id, and goes on until it is ended. */
+const SLEEP = 'echo "pid $$"; exec sleep 1000';
+
+describe('leasehold exec, which gives the lock back,', () => {
+  afterEach(async () => {
+    expect(await fixture().lease('passed-on')).toBeUndefined();
+  });
+
+  passesOn((...command) => fixture().start('exec', 'passed-on', '--', ...command));
+});
+
+describe('leasehold exec', () => {
+  test('passes on arguments as they are', async () => {
+    const words = ['--timeout', '--', 'a b', '', '$x', "'"];
+    const { output, code } = await fixture().run(
+      ...['exec', 'words', '--timeout', '10m', '--', 'printf', '[%s]', ...words],
+    );
+    expect({ output, code }).toEqual({ code: 0, output: "[--timeout][--][a b][][$x][']" });
+  });
+
+  test('tells the command which lock it holds, with a fence that grows', async () => {
+    const show = ['--', 'sh', '-c', 'echo "$LEASEHOLD_LOCK $LEASEHOLD_FENCE"'];
+    const first = await fixture().run('exec', 'Any name / at all', ...show);
+    const second = await fixture().run('exec', 'Any name / at all', ...show);
+    const [, one] = /^Any name \/ at all (\d+)\n$/.exec(first.output) ?? [];
+    const [, two] = /^Any name \/ at all (\d+)\n$/.exec(second.output) ?? [];
+    expect(BigInt(two ?? 0)).toBeGreaterThan(BigInt(one ?? 0));
+    expect(BigInt(one ?? 0)).toBeGreaterThan(0n);
+  });
+
+  test('says in the record what runs, without its arguments', async () => {
+    const program = fixture().start('exec', 'told', '--', '/bin/sh', '-c', SLEEP, 'secret');
+    await program.printed(/pid /);
+    const { annotations } = (await fixture().mustLease('told')).metadata;
+    expect(JSON.stringify(annotations)).toContain(String.raw`data={\"command\":\"sh\"}`);
+    expect(JSON.stringify(annotations)).not.toContain('secret');
+    await program.end();
+  });
+
+  test('leaves it to the command what to do on a signal', async () => {
+    const script = 'trap "echo cleaning; exit 3" TERM; echo up; while :; do sleep 0.05; done';
+    const program = fixture().start('exec', 'trap', '--', 'sh', '-c', script);
+    await program.printed(/up/);
+    expect(await program.end()).toMatchObject({ code: 3, output: 'up\ncleaning\n' });
+  });
+
+  test('lets one of five run at a time', async () => {
+    const file = await fixture().file('');
+    const script = `echo "in $$" >> ${file}; sleep 0.05; echo "out $$" >> ${file}`;
+    const programs = [1, 2, 3, 4, 5].map(() =>
+      fixture().start('exec', 'exclusive', '--', 'sh', '-c', script),
+    );
+    const codes = await Promise.all(programs.map(async (program) => (await program.finished).code));
+    expect(codes).toEqual([0, 0, 0, 0, 0]);
+    const lines = (await readFile(file, 'utf8')).trim().split('\n');
+    expect(lines).toHaveLength(10);
+    for (let index = 0; index < lines.length; index += 2) {
+      expect(lines[index + 1]).toBe(lines[index]?.replace('in', 'out'));
+    }
+  });
+
+  test('--try and --timeout give up, a signal ends a wait, and the next one gets it', async () => {
+    const holder = fixture().start('exec', 'held', '--', 'sh', '-c', 'echo up; read line');
+    await holder.printed(/up/);
+    expect(await fixture().run('exec', 'held', '--try', '--', 'echo', 'no')).toEqual({
+      code: 75,
+      signal: null,
+      output: '',
+      errors: 'leasehold: lock held is taken\n',
+    });
+    const late = await fixture().run('exec', 'held', '--timeout', '200ms', '--', 'echo', 'no');
+    expect(late).toMatchObject({ code: 76, output: '' });
+    expect(late.errors).toMatch(/^leasehold: lock held was not granted within 200 ms: .*\n$/);
+
+    const waiting = (): Promise<number> => fixture().waiters('held');
+    for (const [signal, code] of [
+      ['SIGINT', 130],
+      ['SIGTERM', 143],
+    ] as const) {
+      const waiter = fixture().start('exec', 'held', '--', 'echo', 'no');
+      await eventually('a queue entry', async () => (await waiting()) === 1);
+      expect(await waiter.end(signal)).toEqual({ code, signal: null, output: '', errors: '' });
+      expect(await waiting()).toBe(0);
+    }
+
+    const next = fixture().start('exec', 'held', '--', 'echo', 'mine');
+    await eventually('a queue entry', async () => (await waiting()) === 1);
+    expect(await holder.goOn()).toMatchObject({ code: 0 });
+    expect(await next.finished).toMatchObject({ code: 0, output: 'mine\n' });
+  });
+
+  test('gives the lock back only when the whole process group has ended', async () => {
+    const script = 'sleep 1000 & echo "pid $!"; exit 5';
+    const program = fixture().start('exec', 'leftovers', '--', 'sh', '-c', script);
+    const { code, output, errors } = await program.finished;
+    expect(code).toBe(5);
+    expect(errors).toMatch(/^leasehold: ended what the command had left running.*\n$/);
+    expect(isAlive(Number(/pid (\d+)/.exec(output)?.[1]))).toBe(false);
+  });
+
+  test('waits for the last of a pipeline', async () => {
+    // It waits for the end of the first, at which the pipe has no writer any more.
+    const pipe = join(fixture().directory, 'pipe');
+    const script = `mkfifo ${pipe}; { read nothing; echo last; } < ${pipe} & exec 3> ${pipe}; exit 0`;
+    expect(await fixture().run('exec', 'pipeline', '--', 'sh', '-c', script)).toEqual({
+      code: 0,
+      signal: null,
+      output: 'last\n',
+      errors: '',
+    });
+  });
+
+  test('--verbose logs what happens as JSON lines', async () => {
+    const { errors, code } = await fixture().run('exec', 'verbose', '--verbose', '--', 'true');
+    const lines = errors.trim().split('\n');
+    const types = lines.map((line) => (JSON.parse(line) as { type: string }).type);
+    expect(code).toBe(0);
+    expect(types).toEqual(['session-started', 'acquired', 'released', 'session-ended']);
+  });
+});
+
+describe('leasehold --help', () => {
+  test('loads nothing that takes long', async () => {
+    const coverage = join(fixture().directory, 'coverage');
+    const environment = { NODE_V8_COVERAGE: coverage };
+    const help = await Program.spawn(process.execPath, [SOURCE, '--help'], environment).finished;
+    expect(help).toMatchObject({ code: 0, errors: '' });
+    const [file = ''] = await readdir(coverage);
+    const { result } = JSON.parse(await readFile(join(coverage, file), 'utf8')) as {
+      result: { url: string }[];
+    };
+    const loaded = result.map(({ url }) => url);
+    expect(loaded.some((url) => url.endsWith('src/cli/commands.ts'))).toBe(true);
+    const packages = loaded.flatMap(
+      (url) => /.*node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(url)?.[1] ?? [],
+    );
+    expect(new Set(packages)).toEqual(new Set(['commander']));
+    expect(
+      loaded.filter((url) => /src\/(primitives\/|kube\/lease\/|client\/connect)/.test(url)),
+    ).toEqual([]);
+  });
+
+  test('is printed by each command, and so is the version', async () => {
+    const manual = await Program.start(['exec', '--help'], {}).finished;
+    expect(manual).toMatchObject({ code: 0, errors: '' });
+    expect(manual.output).toMatch(/Examples\n/);
+    expect(await Program.start(['--version'], {}).finished).toMatchObject({ code: 0 });
+  });
+
+  test('ends quietly if nobody reads it, as before `| head`', async () => {
+    const manual = Program.start(['ls', '--help'], {});
+    manual.child.stdout?.destroy();
+    expect(await manual.finished).toMatchObject({ code: 141, errors: '' });
+  });
+});

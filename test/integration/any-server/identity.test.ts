@@ -1,0 +1,57 @@
+import { describe, expect, it } from 'vitest';
+import { connect } from '../../../src/index.ts';
+import { useFixture } from '../../support/fixture.ts';
+import { applicationRules } from '../../../harness/cluster/application.ts';
+import { isEmbedded } from '../../../harness/cluster/shared.ts';
+import { onlyIf } from '../../support/conditions.ts';
+import { LONG_TTL } from '../../../harness/util/durations.ts';
+import { leaseNames, readLease } from '../../../harness/cluster/helpers.ts';
+
+const fixture = useFixture();
+
+describe('identity', () => {
+  it('is the Pod of a pod-bound token, which owns the session in its own namespace', async () => {
+    const { cluster, namespace } = fixture();
+    const { uid, kubeconfig } = await fixture().pod('billing-x2kq4', 'billing', applicationRules());
+    const other = await cluster.createNamespace();
+    const subject = { kind: 'ServiceAccount', name: 'billing', namespace } as const;
+    await cluster.grant(other, subject, applicationRules());
+    for (const where of [namespace, other]) {
+      const leasehold = await connect({ kubeconfig, namespace: where, ttl: LONG_TTL });
+      expect(leasehold.identity).toBe('billing-x2kq4');
+      const held = await leasehold.lock('invoices').acquire();
+      const session = (await leaseNames(cluster, where)).find((name) => name !== 'invoices') ?? '';
+      expect(session).toMatch(/^billing-x2kq4-[0-9a-f]{8}$/);
+      const lease = await readLease(cluster, where, session);
+      expect(lease?.spec?.holderIdentity).toBe('billing-x2kq4');
+      expect(lease?.metadata.ownerReferences ?? []).toEqual(
+        where === namespace ? [{ apiVersion: 'v1', kind: 'Pod', name: 'billing-x2kq4', uid }] : [],
+      );
+      const lock = await readLease(cluster, where, 'invoices');
+      expect(lock?.metadata.ownerReferences).toBeUndefined();
+      expect(lock?.spec?.holderIdentity).toBe(session);
+      await held.release();
+      await leasehold.close();
+      expect(await leaseNames(cluster, where)).toEqual([]);
+    }
+    await cluster.deleteNamespace(other);
+  });
+
+  onlyIf(!isEmbedded).test(
+    'without permission is refused at connect, with the rule to add',
+    async () => {
+      const { namespace } = fixture();
+      const { kubeconfig } = await fixture().pod('poor-1', 'poor');
+      await expect(connect({ kubeconfig, namespace })).rejects.toMatchObject({
+        code: 'FORBIDDEN',
+        message: expect.stringMatching(/coordination\.k8s\.io.*leases.*"watch"/) as string,
+      });
+      const unchecked = await connect({ kubeconfig, namespace, checkPermissions: false });
+      await expect(unchecked.lock('any').acquire()).rejects.toMatchObject({ code: 'FORBIDDEN' });
+      await expect(unchecked.election('any').acquire()).rejects.toMatchObject({
+        code: 'FORBIDDEN',
+      });
+      await unchecked.close();
+    },
+  );
+});

@@ -1,0 +1,105 @@
+import { describe, expect, test } from 'vitest';
+import type { Lease } from '../../../src/protocol/lease.ts';
+import { connect, type Leasehold } from '../../../src/index.ts';
+import { useFixture } from '../../support/fixture.ts';
+import { eventually, type Program } from '../../../harness/process/program.ts';
+import { applicationRules } from '../../../harness/cluster/application.ts';
+import { reportEnd } from './kubelet.ts';
+import { startSyncedOperator } from './synced-operator.ts';
+import { leasePath } from '../../../harness/cluster/helpers.ts';
+
+const fixture = useFixture();
+/** Whoever gets a lock in these tests does not get it by the ttl. */
+const TTL = '600s';
+
+/** A replica that looks after the namespace of this file, and is synced. */
+function startOperator(): ReturnType<typeof startSyncedOperator> {
+  const { namespace, environment } = fixture();
+  return startSyncedOperator(namespace, environment);
+}
+
+async function stop(program: Program): Promise<void> {
+  expect(await program.end()).toMatchObject({ code: 0, errors: '' });
+}
+
+interface TestPod {
+  readonly name: string;
+  readonly uid: string;
+  readonly leasehold: Leasehold;
+}
+
+/** A Pod and, with its token, a process of it. */
+async function pod(name: string): Promise<TestPod> {
+  const { uid, kubeconfig } = await fixture().pod(name, 'application', applicationRules());
+  const leasehold = await connect({ kubeconfig, namespace: fixture().namespace, ttl: TTL });
+  return { name, uid, leasehold };
+}
+
+/** The kubelet reports the end of its container. */
+async function end(pod: TestPod): Promise<string> {
+  const { cluster, namespace } = fixture();
+  // The second in which the session began is unclear.
+  const began = Date.parse((await sessionOf(pod))?.metadata.creationTimestamp ?? '');
+  await eventually('the next second', () => Date.now() >= began + 1_000);
+  return reportEnd(cluster, namespace, pod.name);
+}
+
+async function waiterOf(lock: string): Promise<void> {
+  await eventually('a waiter', () => fixture().waiters(lock));
+}
+
+async function sessionOf({ uid }: TestPod): Promise<Lease | undefined> {
+  const { cluster, namespace } = fixture();
+  const { body } = await cluster.request<{ items: Lease[] }>(
+    'GET',
+    `${leasePath(namespace)}?labelSelector=${encodeURIComponent(`leasehold.dev/pod-uid=${uid}`)}`,
+  );
+  return body.items[0];
+}
+
+describe('leasehold operator', () => {
+  test('gives the lock of an ended container to the next, and tells it everywhere', async () => {
+    const { program, url } = await startOperator();
+    const [holder, waiter] = [await pod('holder'), await pod('waiter')];
+    await holder.leasehold.lock('reclaimed').acquire();
+    const next = waiter.leasehold.lock('reclaimed').acquire();
+    await waiterOf('reclaimed');
+    const containerID = await end(holder);
+    await next;
+    await program.printed(new RegExp(`"event":"revoked".*"containerID":"${containerID}"`));
+    await eventually('the session to be blank', async () => {
+      return (await sessionOf(holder))?.spec?.holderIdentity === '';
+    });
+    await eventually('an Event on the Pod', async () => {
+      const { cluster, namespace } = fixture();
+      const about = encodeURIComponent('involvedObject.name=holder,reason=SessionRevoked');
+      const { body } = await cluster.request<{ items: unknown[] }>(
+        'GET',
+        `/api/v1/namespaces/${namespace}/events?fieldSelector=${about}`,
+      );
+      return body.items.length > 0;
+    });
+    const metrics = await (await fetch(`${url}/metrics`)).text();
+    expect(metrics).toContain('leasehold_reclaims_total{proof="container-terminated"} 1');
+    expect(metrics).toMatch(/leasehold_api_requests_total\{verb="list",code="200"\} \d/);
+    await stop(program);
+    await waiter.leasehold.close();
+    await holder.leasehold.close();
+  });
+
+  test('another replica goes on when the leader ends', async () => {
+    const replicas = [await startOperator(), await startOperator()];
+    const [first, second] = replicas.map(({ program }) => program);
+    if (!first || !second) throw new Error('there are two');
+    const [holder, waiter] = [await pod('holder-2'), await pod('waiter-2')];
+    await holder.leasehold.lock('failed-over').acquire();
+    const next = waiter.leasehold.lock('failed-over').acquire();
+    await waiterOf('failed-over');
+    await stop(first);
+    await end(holder);
+    await next;
+    await stop(second);
+    await waiter.leasehold.close();
+    await holder.leasehold.close();
+  });
+});

@@ -1,0 +1,36 @@
+import { expect, test } from 'vitest';
+import type { Program } from '../../../harness/process/program.ts';
+
+/** What `leasehold exec` and `leasehold run` pass on to their command and back, as if it ran by itself. */
+export function passesOn(start: (...command: readonly string[]) => Program): void {
+  test('passes on the exit code, stdin, stdout and stderr', async () => {
+    const program = start('sh', '-c', 'cat; echo bad >&2; exit 7');
+    program.child.stdin?.end('what came in\n');
+    expect(await program.finished).toEqual({
+      ...{ code: 7, signal: null },
+      ...{ output: 'what came in\n', errors: 'bad\n' },
+    });
+  });
+
+  test.each([
+    ['SIGINT', 130],
+    ['SIGTERM', 143],
+    ['SIGHUP', 129],
+    ['SIGQUIT', 131],
+    ['SIGUSR1', 138],
+    ['SIGUSR2', 140],
+  ] as const)('passes on %s, and ends with %i if the command dies of it', async (signal, code) => {
+    const program = start('sh', '-c', 'ulimit -c 0; echo up; exec sleep 1000');
+    await program.printed(/up/);
+    expect(await program.end(signal)).toMatchObject({ code, signal: null, errors: '' });
+  });
+
+  test('says as a shell does that a command is missing or cannot be executed', async () => {
+    expect(await start('no-such-command').finished).toMatchObject({
+      code: 127,
+      errors: 'leasehold: no-such-command: command not found\n',
+    });
+    expect(await start('/etc/passwd').finished).toMatchObject({ code: 126 });
+    expect(await start('/etc/passwd/x').finished).toMatchObject({ code: 126 });
+  });
+}

@@ -1,0 +1,328 @@
+import { randomUUID } from 'node:crypto';
+import { beforeAll, describe, expect, test } from 'vitest';
+import { pause } from '../../../src/util/clock.ts';
+import { formatEntry } from '../../../src/protocol/entry.ts';
+import { HOLDER_PREFIX } from '../../../src/protocol/record.ts';
+import type { Duration, Leasehold, LeaseholdError, OwnedShard } from '../../../src/index.ts';
+import { LONG_TERM } from '../../../harness/util/durations.ts';
+import { leaseNames, leasePath, readLease, type Requester } from '../../../harness/cluster/helpers.ts';
+
+/** A namespace, and processes that may use locks there. */
+interface Place {
+  readonly cluster: Requester;
+  readonly namespace: string;
+  readonly join: (name: string, ttl: Duration) => Promise<{ leasehold: Leasehold }>;
+}
+
+/** What outlives its users, and the election, which is free. */
+const OUTLIVING = new Set(['imported', 'orders', 'phase', 'published']);
+
+/**
+ * One life of each primitive, in virtual time, on the embedded and the real API server, and behind the guard. The other
+ * tests of `test/standalone/virtual` cover costs, timing and failures.
+ *
+ * @param settled - in virtual time: moves the time until the work is done
+ */
+export function primitives(open: () => Place, settled = (work: Promise<unknown>) => work): void {
+  let place: Place;
+  let a: Leasehold;
+  let b: Leasehold;
+  let c: Leasehold;
+  /** Only joins queues, behind all others. */
+  let late: Leasehold;
+
+  beforeAll(async () => {
+    place = open();
+    [a, b, c, late] = await Promise.all([join('a'), join('b'), join('c'), join('late')]);
+    return async () => {
+      await settled(Promise.all([a, b, c, late].map((leasehold) => leasehold.close())));
+      const left = await leaseNames(place.cluster, place.namespace);
+      expect(left.filter((name) => !OUTLIVING.has(name))).toEqual([]);
+    };
+  });
+
+  const it = (name: string, body: () => Promise<void>) => test(name, () => settled(body()));
+  const join = async (name: string, ttl: Duration = '60s') =>
+    (await place.join(name, ttl)).leasehold;
+  const lease = (name: string) => readLease(place.cluster, place.namespace, name);
+
+  async function annotations(name: string, prefix: string): Promise<string[]> {
+    const found = Object.entries((await lease(name))?.metadata.annotations ?? {});
+    return found.flatMap(([key, text]) => (key.startsWith(prefix) ? [text] : []));
+  }
+
+  const holders = (name: string): Promise<string[]> => annotations(name, HOLDER_PREFIX);
+
+  /** Looks until it is true, by the clock of the processes. The time limit of the test ends it. */
+  async function becomes(look: () => boolean | Promise<boolean>): Promise<void> {
+    while (!(await look())) await pause(a.clock, 50);
+  }
+
+  function queued(name: string, count: number): Promise<void> {
+    return becomes(async () => (await annotations(name, 'queue.')).length === count);
+  }
+
+  describe('a lock', () => {
+    it('says of each caller that takes its turn why it holds, once that lasts', async () => {
+      const lock = a.lock('turns');
+      const first = await lock.acquire({ metadata: { why: 'one "&" two' } });
+      expect(String(await holders('turns'))).toContain('one');
+      const next = lock.acquire({ metadata: { why: 'three' } });
+      await first.release();
+      const second = await next;
+      await becomes(async () => {
+        const text = String(await holders('turns'));
+        return text.includes('three') && !text.includes('one');
+      });
+      await second.release();
+    });
+
+    it('is asked for, of which its holder hears, and the next one does not', async () => {
+      const held = await a.lock('asked').acquire();
+      const waiting = b.lock('asked').acquire();
+      await queued('asked', 1);
+      expect(await b.lock('asked').requestRelease({ reason: 'it is late' })).toBe(1);
+      await becomes(() => held.releaseRequested.aborted);
+      expect(held.valid).toBe(true);
+      await held.release();
+      const next = await waiting;
+      expect(next.releaseRequested.aborted).toBe(false);
+      expect(await annotations('asked', 'release.')).toEqual([]);
+      await next.release();
+    });
+
+    it('is left alone by a wait that is given up', async () => {
+      const held = await a.lock('given-up').acquire();
+      const patience = new AbortController();
+      const waiting = b.lock('given-up').acquire({ signal: patience.signal });
+      await queued('given-up', 1);
+      patience.abort();
+      await expect(waiting).rejects.toMatchObject({ code: 'ABORTED' });
+      await queued('given-up', 0);
+      await held.release();
+    });
+
+    it('is refused to one of two processes that wait for each other', async () => {
+      let meeting = 0;
+      const nested = async (first: string, second: string): Promise<string> => {
+        const leasehold = await join(first, '9s');
+        const working = leasehold.lock(first).run(async () => {
+          meeting += 1;
+          await becomes(() => meeting === 2);
+          await leasehold.lock(second).run(() => undefined, { detectDeadlock: true });
+        });
+        const end = await working.then(
+          () => 'done',
+          (reason: unknown) => (reason as LeaseholdError).code,
+        );
+        await leasehold.close();
+        return end;
+      };
+      const ends = await Promise.all([nested('left', 'right'), nested('right', 'left')]);
+      expect(ends.sort()).toEqual(['DEADLOCK', 'done']);
+    });
+  });
+
+  describe('a read-write lock', () => {
+    const both = (leasehold: Leasehold, name: string) => leasehold.readWriteLock(name);
+
+    it('is read together and written alone, in the order of arrival', async () => {
+      const first = await both(a, 'book').read.acquire();
+      const second = await both(b, 'book').read.acquire();
+      expect(await holders('book')).toHaveLength(2);
+      expect(await both(c, 'book').write.tryAcquire()).toBeUndefined();
+      const writing = both(c, 'book').write.acquire();
+      await queued('book', 1);
+      const behind = both(late, 'book').read.acquire();
+      await queued('book', 2);
+      await first.release();
+      await second.release();
+      const writer = await writing;
+      expect(await holders('book')).toHaveLength(1);
+      await writer.release();
+      const last = await behind;
+      expect(last.fence).toBeGreaterThan(writer.fence);
+      await last.release();
+    });
+
+    it('is downgraded without a gap, and lets the next readers in', async () => {
+      const writing = await both(a, 'notes').write.acquire();
+      const reading = both(b, 'notes').read.acquire();
+      await queued('notes', 1);
+      const downgraded = await both(a, 'notes').downgrade(writing);
+      const reader = await reading;
+      expect([writing.valid, downgraded.valid, reader.valid]).toEqual([false, true, true]);
+      for (const entry of await holders('notes')) expect(entry).toContain('mode=shared');
+      await downgraded.release();
+      await reader.release();
+    });
+  });
+
+  it('a semaphore grants so many permits and no more, and does not pass whoever wants many', async () => {
+    const gpus = (leasehold: Leasehold) => leasehold.semaphore('gpus', { permits: 3 });
+    const two = await gpus(a).acquire({ permits: 2 });
+    const one = await gpus(b).acquire();
+    expect(await gpus(c).tryAcquire()).toBeUndefined();
+    const many = gpus(c).acquire({ permits: 3 });
+    await queued('gpus', 1);
+    // A holder's watch may be a moment behind, and would let it join in front of one that it has not seen.
+    const few = gpus(late).acquire();
+    await queued('gpus', 2);
+    await two.release();
+    expect(await holders('gpus')).toHaveLength(1);
+    await one.release();
+    const all = await many;
+    expect(await annotations('gpus', 'queue.')).toHaveLength(1);
+    await all.release();
+    await (await few).release();
+  });
+
+  it('a counter counts each add once, of all who add at the same time', async () => {
+    const sums = await Promise.all(
+      [a, b, c].flatMap((leasehold) =>
+        Array.from({ length: 20 }, async (_, turn) => {
+          // Some together, some after others.
+          if (turn % 2 === 1) await leasehold.counter('orders').get();
+          return leasehold.counter('orders').add(1);
+        }),
+      ),
+    );
+    expect(sums.sort((x, y) => x - y)).toEqual(Array.from({ length: 60 }, (_, index) => index + 1));
+    expect(await annotations('orders', 'applied.')).toHaveLength(3);
+  });
+
+  it('a latch lets all go who wait once it was counted down, and is reset', async () => {
+    const imported = (leasehold: Leasehold) => leasehold.latch('imported', { count: 3 });
+    const waiting = Promise.all([a, b].map((one) => imported(one).wait({ timeout: '1m' })));
+    const left = await Promise.all([a, b, c].map((one) => imported(one).countDown()));
+    expect(left.sort()).toEqual([0, 1, 2]);
+    await waiting;
+    await imported(b).reset();
+    expect(await imported(a).count()).toBe(3);
+  });
+
+  it('a barrier lets nobody pass before all have arrived, several times', async () => {
+    const reached = [0, 0, 0];
+    await Promise.all(
+      [a, b, c].map(async (leasehold, index) => {
+        for (let generation = 1; generation <= 5; generation += 1) {
+          reached[index] = generation;
+          await leasehold.barrier('phase', { parties: 3 }).arrive({ timeout: '1m' });
+          expect(Math.min(...reached)).toBeGreaterThanOrEqual(generation);
+        }
+      }),
+    );
+    expect(await annotations('phase', 'party.')).toEqual([]);
+  });
+
+  describe('a group', () => {
+    it('is joined, seen and left', async () => {
+      const seen: string[][] = [];
+      void (async () => {
+        for await (const { members } of c.group('workers').observe()) {
+          seen.push(members.map(({ id }) => id));
+        }
+      })();
+      const first = await a.group('workers').join({ metadata: { note: 'one & "only"' } });
+      const second = await b.group('workers').join({ metadata: { weight: 2 } });
+      const members = await c.group('workers').members();
+      expect(members.map(({ metadata }) => metadata)).toContainEqual({ note: 'one & "only"' });
+      await becomes(() => seen.at(-1)?.length === 2);
+      await first.leave();
+      await becomes(() => String(seen.at(-1)) === second.id);
+      await second.leave();
+      await becomes(() => seen.at(-1)?.length === 0);
+    });
+
+    it('has a hundred members with as much metadata as they may have', async () => {
+      const metadata = { text: 'x'.repeat(240) };
+      const first = await a.group('crowd').join({ metadata });
+      // Members of processes that are not there, and have an hour to come back.
+      const others = Array.from({ length: 98 }, (_, index) => {
+        const hex = index.toString(16).padStart(8, '0');
+        const entry = formatEntry({
+          session: `a-pod-with-a-rather-long-name-7d9f8b6c5d-x2kq4-${hex}`,
+          sessionUid: randomUUID(),
+          ttl: 3_600,
+          mode: 'shared',
+          principal: `pod:${randomUUID()}`,
+          since: '2026-11-21T09:30:05.000000Z',
+          more: `member=1 data=${JSON.stringify(metadata)}`,
+        });
+        return [`${HOLDER_PREFIX}${hex}-1`, `${entry} fence=1`];
+      });
+      const path = leasePath(place.namespace, 'crowd');
+      const crowd = await lease('crowd');
+      Object.assign(crowd?.metadata.annotations ?? {}, Object.fromEntries(others));
+      expect(await place.cluster.request('PUT', path, crowd)).toMatchObject({ status: 200 });
+      const last = await b.group('crowd').join({ metadata });
+      const members = await a.group('crowd').members();
+      expect(members.map((member) => member.metadata)).toEqual(Array(100).fill(metadata));
+      await first.leave();
+      await last.leave();
+      expect(await a.group('crowd').members()).toHaveLength(98);
+      expect(await place.cluster.request('DELETE', path)).toMatchObject({ status: 200 });
+    });
+  });
+
+  it('shards are shared out, handed over by who leaves, and left', async () => {
+    const owners = new Map<number, string>();
+    const overlaps: number[] = [];
+    const run = (leasehold: Leasehold, name: string, stop = new AbortController().signal) => {
+      const work = async ({ shard, signal }: OwnedShard): Promise<void> => {
+        if (owners.has(shard)) overlaps.push(shard);
+        owners.set(shard, name);
+        await becomes(() => signal.aborted);
+        owners.delete(shard);
+      };
+      return leasehold.shards('parts', { count: 24 }).run(work, { signal: stop });
+    };
+    const shared = (...names: string[]): Promise<unknown> =>
+      becomes(
+        () => owners.size === 24 && [...new Set(owners.values())].sort().join() === String(names),
+      );
+    const leaving = new AbortController();
+    const running = run(a, 'a', leaving.signal);
+    void run(b, 'b');
+    void run(c, 'c');
+    await shared('a', 'b', 'c');
+    leaving.abort();
+    await running;
+    await shared('b', 'c');
+    expect(overlaps).toEqual([]);
+  });
+
+  it('an election tells the value of its leader to observers, and each change of it', async () => {
+    const election = a.election('published', LONG_TERM);
+    const term = await election.acquire({ value: 'http://10.0.0.1:80' });
+    const values: (string | undefined)[] = [];
+    void (async () => {
+      for await (const leader of b.election('published').observe()) {
+        values.push(leader?.value);
+      }
+    })();
+    await becomes(() => values.at(-1) === 'http://10.0.0.1:80');
+    await term.publish('zwei');
+    await becomes(() => values.at(-1) === 'zwei');
+    await term.resign();
+    expect(await annotations('published', 'leasehold.dev/value')).toEqual([]);
+  });
+
+  it('each tells its status to an application, which may not list Leases', async () => {
+    const names = ['held', 'permits', 'team', 'published', 'orders', 'imported', 'phase', 'report'];
+    const held = await a.lock('held').acquire();
+    const told = await Promise.all([
+      late.lock('held').status(),
+      late.semaphore('permits', { permits: 3 }).status(),
+      late.group('team').status(),
+      late.election('published').status(),
+      late.counter('orders').status(),
+      late.latch('imported', { count: 3 }).status(),
+      late.barrier('phase', { parties: 3 }).status(),
+      late.once('report', { every: '1h', atMost: '1m' }).status(),
+    ]);
+    expect(told.map(({ name }) => name)).toEqual(names);
+    expect(told[0]).toMatchObject({ state: 'held', holders: [{ process: 'a' }] });
+    await held.release();
+  });
+}

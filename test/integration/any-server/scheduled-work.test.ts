@@ -1,0 +1,113 @@
+import { beforeAll, expect, test } from 'vitest';
+import type { OnceOptions, ScheduledRun } from '../../../src/index.ts';
+import { useSharedFixture } from '../../support/fixture.ts';
+import { client, leaseNames, type Client } from '../../../harness/cluster/helpers.ts';
+
+const fixture = useSharedFixture();
+/** Anything that is due each second shows in a test. No run takes longer than it may while the machine is busy. */
+const OFTEN: OnceOptions = { every: '1s', atMost: '5m' };
+let crew: Client[];
+
+beforeAll(async () => {
+  const { cluster, namespace } = fixture();
+  const named = (identity: string): Promise<Client> => client(cluster, namespace, { identity });
+  crew = await Promise.all(['a', 'b', 'c'].map(named));
+  return () => Promise.all(crew.map(({ leasehold }) => leasehold.close()));
+});
+
+/** The whole crew does the job until so many runs are over. */
+async function runs(name: string, options: OnceOptions, count: number): Promise<ScheduledRun[]> {
+  const seen: ScheduledRun[] = [];
+  const enough = new AbortController();
+  const work = (run: ScheduledRun): void => {
+    seen.push(run);
+    if (seen.length >= count) enough.abort();
+  };
+  const { signal } = enough;
+  await Promise.all(
+    crew.map(({ leasehold }) => leasehold.once(name, options).run(work, { signal })),
+  );
+  return seen;
+}
+
+async function annotation(name: string, part: string): Promise<object | undefined> {
+  const { annotations } = (await fixture().mustLease(name)).metadata;
+  const text = annotations?.[`schedule.leasehold.dev/${part}`];
+  return text === undefined ? undefined : (JSON.parse(text) as object);
+}
+
+test('each tick is run once by one of all processes, with a fence that grows', async () => {
+  const seen = await runs('each-second', OFTEN, 4);
+  const ticks = seen.map(({ tick }) => tick.getTime());
+  expect(new Set(ticks).size).toBe(ticks.length);
+  expect(ticks).toEqual([...ticks].sort((x, y) => x - y));
+  expect(ticks.every((tick) => tick % 1_000 === 0)).toBe(true);
+  seen.slice(1).forEach(({ fence }, index) => {
+    expect(fence).toBeGreaterThan(seen[index]?.fence ?? 0n);
+  });
+  expect(await annotation('each-second', 'run')).toBeUndefined();
+  expect(await annotation('each-second', 'last')).toMatchObject({ v: 1 });
+});
+
+test('work that throws is stored as an outcome, and the command line tells it', async () => {
+  const failing = crew[0]?.leasehold.once('failing', OFTEN).tryRun(() => {
+    throw new Error('no paper');
+  });
+  await expect(failing).rejects.toThrow('no paper');
+  const described = await fixture().run('describe', 'failing');
+  expect(described).toMatchObject({ code: 0 });
+  expect(described.output).toMatch(/^Schedule +failing$/m);
+  expect(described.output).toMatch(/^When +every 1s$/m);
+  expect(described.output).toMatch(/^Last run +failed: no paper$/m);
+  expect(described.output).toMatch(/^ +Process +a$/m);
+  const listed = await fixture().run('ls', '--kind', 'schedule');
+  expect(listed.output).toMatch(/^failing +idle +\d\w* ago +failed +a +\d\w*$/m);
+  const { output } = await fixture().run('ls', '--kind', 'schedule', '-o', 'json');
+  const { items } = JSON.parse(output) as { items: { name: string }[] };
+  expect(items.find(({ name }) => name === 'failing')).toMatchObject({
+    kind: 'Schedule',
+    everySeconds: 1,
+    last: { outcome: 'failed', message: 'no paper', process: 'a' },
+  });
+});
+
+test('people pause, trigger and resume a job', async () => {
+  const yearly: OnceOptions = { cron: '0 0 1 1 *', atMost: '1m' };
+  const stop = new AbortController();
+  const lives = crew.map(({ leasehold }) =>
+    leasehold.once('by hand', yearly).run(() => undefined, { signal: stop.signal }),
+  );
+  await crew[0]?.leasehold.once('by hand', yearly).resume();
+  const dry = await fixture().run('pause', 'by hand', '--dry-run');
+  expect(dry.output).toMatch(/state +waits for its next tick\n/);
+  expect(await fixture().run('pause', 'by hand')).toMatchObject({ code: 80 });
+  const paused = await fixture().run('pause', 'by hand', '--yes', '--reason', 'migration 42');
+  expect(paused.output).toMatch(/To resume it: leasehold resume 'by hand' -n /);
+  const again = await fixture().run('pause', 'by hand', '-o', 'json');
+  expect(JSON.parse(again.output)).toMatchObject({ kind: 'Pause', result: 'already' });
+  expect(again.errors).toMatch(/is paused already, since \S+ \S+Z, by \S+: migration 42\.$/m);
+  const described = await fixture().run('describe', 'by hand');
+  expect(described.output).toMatch(/^Paused +since \S+ \S+Z, by \S+: migration 42$/m);
+  const triggered = await fixture().run('trigger', 'by hand', '--yes', '-o', 'json');
+  expect(JSON.parse(triggered.output)).toMatchObject({ kind: 'Trigger', result: 'began' });
+  expect(await fixture().run('resume', 'by hand', '--yes')).toMatchObject({ code: 0 });
+  await crew[0]?.leasehold.once('by hand', yearly).pause({ reason: 'no paper' });
+  const listed = JSON.parse((await fixture().run('ls', '-o', 'json')).output) as {
+    items: object[];
+  };
+  expect(listed.items).toContainEqual(
+    expect.objectContaining({ name: 'by hand', paused: true, pausedReason: 'no paper' }),
+  );
+  await crew[0]?.leasehold.once('by hand', yearly).resume();
+  const { output } = await fixture().run('describe', 'by hand');
+  expect(output).toMatch(/^State +(idle|running)$/m);
+  expect(output).toMatch(/\(triggered by hand\)$/m);
+  const [lease = ''] = (await leaseNames(fixture().cluster, fixture().namespace)).filter((name) =>
+    name.startsWith('by-hand'),
+  );
+  const events = await fixture().eventsAbout(lease);
+  expect(events.toSorted()).toEqual(['Paused', 'Resumed', 'Triggered']);
+  expect(await fixture().run('trigger', 'nothing', '--yes')).toMatchObject({ code: 66 });
+  stop.abort();
+  await Promise.all(lives);
+});

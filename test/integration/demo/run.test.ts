@@ -1,0 +1,142 @@
+import { mkdtemp, readdir, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { beforeEach, describe, expect, it } from 'vitest';
+import { openCluster } from '../../../src/kube/cluster.ts';
+import { Program, childrenOf, eventually, isAlive } from '../../../harness/process/program.ts';
+import { nothingIsLeft } from './leftovers.ts';
+
+const RUN = fileURLToPath(new URL('../../../demo/run.ts', import.meta.url));
+/** Longer than any test: they end the demo when they have seen what they wait for. */
+const LONG = ['--seconds', '3600', '--seed', '7'];
+
+let directory: string;
+let started: Program[];
+
+beforeEach(async () => {
+  started = [];
+  directory = await mkdtemp(join(tmpdir(), 'leasehold-demo-test-'));
+  return async () => {
+    // What a test that failed has left would be in the way of the next.
+    for (const { child } of started) child.kill('SIGKILL');
+    await Promise.all(started.map(({ finished }) => finished));
+    await rm(directory, { recursive: true, force: true });
+  };
+});
+
+function start(...words: readonly string[]): Program {
+  const demo = Program.spawn(process.execPath, [RUN, ...words], { TMPDIR: directory });
+  started.push(demo);
+  return demo;
+}
+
+async function portOf(program: Program): Promise<number> {
+  const [, port] = await program.printed(/API server at https:\/\/127\.0\.0\.1:(\d+)/);
+  return Number(port);
+}
+
+describe('npm run demo', () => {
+  it('shows crashes, a freeze and a refused write, and no overlap', async () => {
+    const demo = start(...LONG);
+    const [, killed] = await demo.printed(/(worker-\d+) is killed \(SIGKILL\) while it holds/);
+    await demo.printed(
+      new RegExp(`RECOVERED in .*: the lock of ${String(killed)} goes to worker-`),
+    );
+    const [, frozen] = await demo.printed(/(worker-\d+) is frozen \(SIGSTOP\)/);
+    await demo.printed(new RegExp(`REFUSED: the write of ${String(frozen)},`));
+    await demo.printed(/RECOVERED in .*: the leadership of worker-\d+ goes to worker-/);
+    await demo.printed(/lock-server-\d+ is killed \(SIGKILL\)/);
+    await demo.printed(/RECOVERED in .*: all orders can be locked/);
+    const { code, output, errors } = await demo.end('SIGINT');
+    expect(errors).toBe('');
+    expect(output).toMatch(/^ {2}[1-9]\d* handovers +median /m);
+    expect(output).toMatch(/^ {2}[1-9]\d* crash(es)? +lock taken over after /m);
+    expect(output).toMatch(/^ {2}[1-9]\d* refused /m);
+    expect(output).toMatch(/^ {2}0 overlaps /m);
+    expect(code).toBe(0);
+  });
+
+  it('ends by itself in time, and leaves nothing behind', async () => {
+    const demo = start('--seconds', '2', '--seed', '1');
+    const port = await portOf(demo);
+    const { code, output, errors } = await demo.finished;
+    expect({ code, errors }).toEqual({ code: 0, errors: '' });
+    expect(output).toMatch(/0 overlaps/);
+    await nothingIsLeft(directory, [], port);
+  });
+
+  it.each([
+    ['SIGHUP', 'while a worker is frozen', /is frozen \(SIGSTOP\)/, 1],
+    ['SIGINT', 'twice, while somebody holds the lock', /holds the lock/, 2],
+  ] as const)('leaves nothing behind after %s %s', async (signal, _, moment, times) => {
+    const demo = start(...LONG);
+    const port = await portOf(demo);
+    await demo.printed(moment);
+    const pids = childrenOf(demo.pid);
+    // The caretaker too, less one worker if the story has just killed it.
+    expect(pids.length).toBeGreaterThanOrEqual(5);
+    for (let time = 0; time < times; time += 1) demo.child.kill(signal);
+    const { code, errors } = await demo.finished;
+    expect({ code, errors }).toEqual({ code: 0, errors: '' });
+    expect(pids.filter(isAlive)).toEqual([]);
+    await nothingIsLeft(directory, pids, port);
+  });
+
+  it('can be interrupted when it has hardly begun', async () => {
+    const demo = start(...LONG);
+    await eventually('the first file', async () => (await readdir(directory)).length > 0);
+    const caretaker = childrenOf(demo.pid);
+    expect(await demo.end('SIGINT')).toMatchObject({ code: 0, errors: '' });
+    await eventually('all processes to be gone', () => !caretaker.some(isAlive));
+    expect(await readdir(directory)).toEqual([]);
+  });
+
+  it('replaces workers that somebody else ends, and leaves nothing behind when it is killed', async () => {
+    const demo = start(...LONG);
+    const [, kubeconfig = ''] = await demo.printed(/--kubeconfig (\S+) get leases/);
+    const port = await portOf(demo);
+    // The story begins with two acts that spare whoever leads.
+    const [, leader = ''] = await demo.printed(/(worker-\d+) leads/);
+    const { transport, namespace } = await openCluster({ kubeconfig });
+    await transport.request({
+      method: 'DELETE',
+      path: `/api/v1/namespaces/${namespace}/pods/${leader}`,
+    });
+    transport.close();
+    await demo.printed(new RegExp(`${leader} ends in order`));
+    const next = new RegExp(`(worker-\\d+) starts, pid (\\d+), for ${leader}\n`);
+    const [, replaced = '', pid] = await demo.printed(next);
+    process.kill(Number(pid), 'SIGKILL');
+    await demo.printed(new RegExp(`worker-\\d+ starts, pid \\d+, for ${replaced}\n`));
+    const pids = childrenOf(demo.pid);
+    await demo.end('SIGKILL');
+    await nothingIsLeft(directory, pids, port);
+  });
+
+  it('ends when nobody reads what it prints', async () => {
+    const demo = start(...LONG);
+    const port = await portOf(demo);
+    await demo.printed(/holds the lock .* after worker-/);
+    const pids = childrenOf(demo.pid);
+    demo.child.stdout?.destroy();
+    expect((await demo.finished).code).toBe(0);
+    await nothingIsLeft(directory, pids, port);
+  });
+
+  it('says in one line that it has no place for its files', async () => {
+    const environment = { TMPDIR: join(directory, 'missing') };
+    const demo = Program.spawn(process.execPath, [RUN], environment);
+    const { code, errors } = await demo.finished;
+    expect(code).toBe(1);
+    expect(errors).toMatch(/^the demo cannot make a directory for its files in .*missing\n$/);
+  });
+
+  it('explains itself, and what it does not understand', async () => {
+    expect(await start('--help').finished).toMatchObject({ code: 0, errors: '' });
+    const { code, errors } = await start('--seconds', 'soon').finished;
+    expect(code).toBe(64);
+    expect(errors).toMatch(/^--seconds must be a whole number from 1 to 3600, not soon\n/);
+    expect((await start('--fast').finished).code).toBe(64);
+  });
+});

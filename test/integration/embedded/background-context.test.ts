@@ -1,0 +1,87 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { Socket } from 'node:net';
+import { beforeAll, expect, it, onTestFinished } from 'vitest';
+import type { Leasehold } from '../../../src/index.ts';
+import { ApiServer, connectToServer } from '../../../src/testing/index.ts';
+import { isCollected } from '../../../harness/util/collected.ts';
+
+/** With this ttl, so many requests take a few renewals. */
+const TTL = '2s';
+const SOME = 4;
+
+const request = new AsyncLocalStorage<object>();
+let server: ApiServer;
+
+beforeAll(async () => {
+  server = await ApiServer.start({ lockServers: true });
+  return () => server.stop();
+});
+
+/** Resolves with the stores in which the next requests are written. */
+function nextRequests(): Promise<readonly unknown[]> {
+  const stores: unknown[] = [];
+  const write = Reflect.get<Socket, 'write'>(Socket.prototype, 'write');
+  return new Promise((resolve) => {
+    Socket.prototype.write = function (this: Socket, ...words: unknown[]) {
+      if (
+        /^[A-Z]+ \S+ HTTP\/1\.1\r\n/.test(String(words[0])) &&
+        stores.push(request.getStore()) === SOME
+      ) {
+        Socket.prototype.write = write;
+        resolve(stores);
+      }
+      return Reflect.apply(write, this, words) as boolean;
+    };
+  });
+}
+
+const once = { cron: '* * * * * *', atMost: '10s' } as const;
+
+// A web service does this while it answers a request, and goes on for years.
+it.for<[string, (client: Leasehold) => Promise<unknown>]>([
+  ['a lock', (client) => client.lock('a').acquire()],
+  ['the work under a lock', (client) => client.lock('a').run(() => undefined)],
+  ['a lock that is tried', (client) => client.lock('a').tryAcquire()],
+  ['a lock to read by', (client) => client.readWriteLock('b').read.acquire()],
+  ['a permit', (client) => client.semaphore('c', { permits: 2 }).acquire()],
+  ['several locks', (client) => client.lockAll(['d', 'e']).acquire()],
+  ['a lock of a lock server', (client) => client.server('orders').lock('f').acquire()],
+  ['a term', (client) => client.election('g', { priority: 1 }).acquire()],
+  ['a group', (client) => client.group('h').join()],
+  [
+    'an observation',
+    async (client) => {
+      for await (const state of client.group('h').observe()) return state;
+      return undefined;
+    },
+  ],
+  ['a job', (client) => client.once('i', once).tryRun(() => undefined)],
+  ['a counter', (client) => client.counter('j').add(1)],
+  ['a barrier', (client) => client.barrier('k', { parties: 1 }).arrive()],
+])('%s leaves nothing behind in the async context of its call', async ([, call]) => {
+  const told: string[] = [];
+  let isOver = false;
+  const client = await connectToServer(server, {
+    ttl: TTL,
+    onEvent: ({ type }) => {
+      if (isOver && request.getStore()) told.push(type);
+      // A process that stalls loses its session, and renews nothing without a new one.
+      if (type === 'session-lost') client.lock('next').acquire().catch(String);
+    },
+  });
+  onTestFinished(() => client.close());
+  // Counters and jobs need no session: something has to go on after the call.
+  const store = new WeakRef({});
+  const use = async (): Promise<unknown> => {
+    const result = await call(client);
+    await client.lock('of the session').acquire();
+    return result;
+  };
+  const result = await request.run(store.deref() ?? {}, use);
+  isOver = true;
+  expect(await nextRequests()).toEqual(Array.from({ length: SOME }, () => undefined));
+  expect(told).toEqual([]);
+  expect(await isCollected(store)).toBe(true);
+  // Whatever the call has given is still held.
+  expect([result]).toHaveLength(1);
+});

@@ -1,0 +1,56 @@
+import { cpSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import type { Leasehold } from '../../../src/index.ts';
+import { ApiServer, connectToServer } from '../../../src/testing/index.ts';
+import { useDirectory } from '../../support/directory.ts';
+import { Program } from '../../../harness/process/program.ts';
+
+const PROGRAM = fileURLToPath(new URL('copies-program.ts', import.meta.url));
+const SOURCES = fileURLToPath(new URL('../../../src', import.meta.url));
+const MODULES = fileURLToPath(new URL('../../../node_modules', import.meta.url));
+
+const directory = useDirectory();
+let copies: readonly string[];
+let server: ApiServer;
+let observer: Leasehold;
+
+beforeAll(async () => {
+  server = await ApiServer.start();
+  writeFileSync(directory('kubeconfig'), server.kubeconfig());
+  observer = await connectToServer(server);
+  // An application and its packages have a copy each.
+  copies = ['one', 'two', 'three'].map((name) => {
+    const copy = directory(name);
+    cpSync(SOURCES, join(copy, 'src'), { recursive: true });
+    writeFileSync(join(copy, 'package.json'), '{ "type": "module" }');
+    return join(copy, 'src/index.ts');
+  });
+  symlinkSync(MODULES, directory('node_modules'));
+});
+
+afterAll(async () => {
+  await observer.close();
+  await server.stop();
+});
+
+it.each([
+  ['unless-handled', 'SIGTERM'],
+  ['releaseOnSigterm', 'SIGTERM'],
+  ['true', 'SIGUSR2'],
+] as const)(
+  'three copies of leasehold in one process with %s release everything on %s',
+  async (option, signal) => {
+    const program = Program.spawn(process.execPath, [PROGRAM, option, ...copies], {
+      KUBECONFIG: directory('kubeconfig'),
+    });
+    await program.printed(/holds/);
+    expect(await program.end(signal)).toMatchObject({ code: null, signal, errors: '' });
+    for (const index of copies.keys()) {
+      const held = await observer.lock(`lock-${String(index)}`).tryAcquire();
+      expect(held?.valid).toBe(true);
+      await held?.release();
+    }
+  },
+);

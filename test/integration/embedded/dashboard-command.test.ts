@@ -1,0 +1,50 @@
+import { writeFile } from 'node:fs/promises';
+import { expect, it } from 'vitest';
+import type { Found, Page } from '../../../src/dashboard/shared/messages.ts';
+import { connect } from '../../../src/index.ts';
+import { ApiServer } from '../../../src/testing/index.ts';
+import { useDirectory } from '../../support/directory.ts';
+import { eventually, Program } from '../../../harness/process/program.ts';
+import { onlyIf } from '../../support/conditions.ts';
+import { LONG_TERM } from '../../../harness/util/durations.ts';
+
+const folder = useDirectory();
+
+onlyIf(process.platform === 'linux').test(
+  'reports a browser that fails to open, and a namespace that does not exist',
+  async () => {
+    await using server = await ApiServer.start();
+    await writeFile(folder('kubeconfig'), server.kubeconfig());
+    await writeFile(folder('xdg-open'), '#!/bin/sh\nexit 3\n', { mode: 0o755 });
+    const environment = { KUBECONFIG: folder('kubeconfig'), PATH: folder('.') };
+    const dashboard = Program.start(['dashboard', '-n', 'biling'], environment);
+    await dashboard.said(/the browser did not open \(xdg-open ended with exit code 3\)/);
+    await dashboard.said(/namespace biling does not exist/);
+    expect(await dashboard.end('SIGINT')).toMatchObject({ code: 130 });
+    const { errors } = await Program.start(['ls', '-n', 'biling'], environment).finished;
+    expect(errors).toContain('namespace biling does not exist');
+  },
+);
+
+it("the dashboard of leasehold dev uses its own cluster, and not that of the user's kubeconfig", async () => {
+  const kubeconfig = folder('dev.kubeconfig');
+  const dev = Program.start(['dev', '--kubeconfig', kubeconfig], { KUBECONFIG: folder('missing') });
+  const [, address = ''] = await dev.printed(/^# In the browser: (\S+)$/m);
+  const cookie = (await fetch(address)).headers.get('set-cookie')?.split(';')[0] ?? '';
+  const get = async <Body>(path: string): Promise<Body> =>
+    (await fetch(new URL(path, address), { headers: { cookie } })).json() as Promise<Body>;
+  const leasehold = await connect({ kubeconfig, ttl: '3600s' });
+  await leasehold.election('mailer', LONG_TERM).acquire();
+  await leasehold.server('orders').lock('order-17').acquire();
+  const { advice } = await get<Page>('/pages/election/default/mailer');
+  expect(advice).toContainEqual({
+    command: `leasehold resign mailer -n default --kubeconfig ${kubeconfig}`,
+  });
+  const found = await eventually('a response of the lock server', async () => {
+    const { rows, problems } = await get<Found>('/found/order-17');
+    return rows.length + problems.length > 0 ? { rows, problems } : undefined;
+  });
+  expect(found).toMatchObject({ rows: [{ name: 'order-17' }], problems: [] });
+  await leasehold.close();
+  await dev.end();
+});

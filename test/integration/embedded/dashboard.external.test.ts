@@ -1,0 +1,572 @@
+import { once } from 'node:events';
+import { writeFile } from 'node:fs/promises';
+import { request, type IncomingHttpHeaders, type IncomingMessage } from 'node:http';
+import { connect as connectSocket, createServer } from 'node:net';
+import { pipeline } from 'node:stream';
+import { text } from 'node:stream/consumers';
+import { chromium, type Browser, type Page } from 'playwright-core';
+import { beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest';
+import { runDemo } from '../../../demo/demo.ts';
+import { buildPage } from '../../../scripts/page.ts';
+import { serveDashboard, type ServedDashboard } from '../../../src/dashboard/server/serve-dashboard.ts';
+import { openCluster } from '../../../src/cli-runtime/open-cluster.ts';
+import { setInvocation } from '../../../src/cli-runtime/output/command-line.ts';
+import type { Lease } from '../../../src/protocol/lease.ts';
+import { connect, type Leasehold } from '../../../src/index.ts';
+import { ApiServer } from '../../../src/testing/index.ts';
+import { useDirectory } from '../../support/directory.ts';
+import { freePort } from '../../../harness/process/ports.ts';
+import { installed, needs } from '../../support/conditions.ts';
+import { LONG_TTL } from '../../../harness/util/durations.ts';
+
+const CHROMIUM = '/usr/bin/chromium';
+const BROWSER = installed(CHROMIUM, 'chromium');
+
+const folder = useDirectory();
+let browser: Browser;
+let server: ApiServer;
+let dashboard: ServedDashboard;
+let page: Page;
+let clients: Leasehold[];
+
+async function client(identity: string): Promise<Leasehold> {
+  const leasehold = await connect({ kubeconfig: folder('kubeconfig'), identity, ttl: LONG_TTL });
+  clients.push(leasehold);
+  return leasehold;
+}
+
+async function start(isReadOnly = false, namespace?: string): Promise<ServedDashboard> {
+  const cluster = await openCluster({ kubeconfig: folder('kubeconfig') });
+  return serveDashboard(cluster, { isReadOnly, namespace, folder: folder('page') });
+}
+
+/** Opens the page of a lock as a user does: by the search. */
+async function open(lock: string): Promise<void> {
+  await page.getByRole('searchbox').fill(lock);
+  await page.getByRole('link', { name: lock, exact: true }).last().click();
+  await page.getByRole('heading', { name: lock, level: 1 }).waitFor();
+}
+
+const LEASES = '/apis/coordination.k8s.io/v1/namespaces/default/leases';
+const PODS = '/api/v1/namespaces/default/pods';
+
+async function send(method: 'POST' | 'DELETE', path: string, body?: object): Promise<string> {
+  const { transport } = await openCluster({ kubeconfig: folder('kubeconfig') });
+  const sent = await transport.request<Lease>({ method, path, body });
+  transport.close();
+  if (sent.kind !== 'done') throw new Error(`${method} ${path}: ${sent.kind}`);
+  return sent.body.metadata.uid ?? '';
+}
+
+/** Leaves a state locked, as a run of Terraform that has died. Returns the id of the lock. */
+async function lockState(): Promise<string> {
+  const id = '1f9a3c21-7c0e-4a55-9d53-2b1c8f7e6a10';
+  const info = JSON.stringify({ ID: id, Who: 'anna@ci-7', Created: '2026-01-01T03:00:00Z' });
+  const annotations = { 'app.terraform.io/lock-info': info };
+  await send('POST', LEASES, {
+    metadata: { name: 'lock-tfstate-default-network', annotations },
+    spec: { holderIdentity: id },
+  });
+  return id;
+}
+
+function minutesAgo(minutes: number): string {
+  return new Date(Date.now() - minutes * 60_000).toISOString().replace('Z', '000Z');
+}
+
+/** A Pod whose process lives but does nothing. Returns its entry in a lock, since some minutes ago. */
+async function hangingPod(
+  name: string,
+  owner?: string,
+): Promise<(minutes: number, more?: string) => string> {
+  const owners = owner
+    ? [{ apiVersion: 'apps/v1', kind: 'ReplicaSet', name: owner, uid: owner, controller: true }]
+    : [];
+  const uid = await send('POST', PODS, {
+    metadata: { name, ownerReferences: owners },
+    spec: { containers: [{ name: 'main', image: 'main' }] },
+  });
+  const session = `${name}-0a${name}`;
+  const sessionUid = await send('POST', LEASES, {
+    metadata: {
+      name: session,
+      labels: { 'leasehold.dev/role': 'session' },
+      ownerReferences: [{ apiVersion: 'v1', kind: 'Pod', name, uid }],
+    },
+    spec: { holderIdentity: name, leaseDurationSeconds: 3_600, renewTime: minutesAgo(0) },
+  });
+  return (minutes, more = '') =>
+    `v=1 session=${session} uid=${sessionUid} ttl=3600 mode=exclusive since=${minutesAgo(minutes)}${more}`;
+}
+
+/** @param annotations - `holder.PROCESS` or `queue.PROCESS`, and the entry */
+async function writeLock(name: string, annotations: Readonly<Record<string, string>>) {
+  const entries = Object.entries(annotations).map(([key, entry]) => {
+    const [role = '', process = ''] = key.split('.');
+    return [`${role}.leasehold.dev/0a${process}-1`, entry];
+  });
+  await send('POST', LEASES, {
+    metadata: {
+      ...{ name, labels: { 'leasehold.dev/role': 'lock' } },
+      annotations: Object.fromEntries(entries) as Record<string, string>,
+    },
+    spec: {},
+  });
+}
+
+/** Locks by name: who holds each of them, and who waits for it, both for so many minutes. */
+async function contend(minutes: number, locks: Record<string, [string, string]>): Promise<void> {
+  const entries = new Map<string, string>();
+  for (const name of new Set(Object.values(locks).flat())) {
+    entries.set(name, (await hangingPod(name))(minutes));
+  }
+  for (const [name, [holder, waiter]] of Object.entries(locks)) {
+    await writeLock(name, {
+      [`holder.${holder}`]: entries.get(holder) ?? '',
+      [`queue.${waiter}`]: `${entries.get(waiter) ?? ''} seen=1`,
+    });
+  }
+}
+
+beforeAll(async () => {
+  if (!BROWSER.isMet) return undefined;
+  await buildPage(folder('page'));
+  browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
+  return () => browser.close();
+});
+
+beforeEach(async () => {
+  if (!BROWSER.isMet) return undefined;
+  const context = await browser.newContext();
+  // The limit of the test counts.
+  context.setDefaultTimeout(0);
+  page = await context.newPage();
+  return () => {
+    setInvocation({ connection: {} });
+    return context.close();
+  };
+});
+
+needs(BROWSER).describe('the dashboard', () => {
+  beforeEach(async () => {
+    clients = [];
+    server = await ApiServer.start({ port: await freePort(), lockServers: true });
+    await writeFile(folder('kubeconfig'), server.kubeconfig());
+    dashboard = await start();
+    await page.goto(dashboard.address);
+    await page.getByText('Live').waitFor();
+    return async () => {
+      await dashboard[Symbol.asyncDispose]();
+      await Promise.all(clients.map((one) => one.close()));
+      await server.stop();
+    };
+  });
+
+  it('drops the secret from the address, and keeps it from scripts', async () => {
+    expect(new URL(page.url()).search).toBe('');
+    expect(await page.evaluate('document.cookie')).toBe('');
+    const [cookie] = await page.context().cookies();
+    expect(cookie).toMatchObject({ httpOnly: true, sameSite: 'Strict' });
+  });
+
+  it('names the context and the user, and puts the context into each command', async () => {
+    await writeLock('invoices', { 'holder.billing': (await hangingPod('billing'))(0) });
+    await open('invoices');
+    await page.locator('header').getByText('leasehold-dev as kubernetes-admin').waitFor();
+    expect(await page.title()).toBe('invoices · leasehold-dev as kubernetes-admin · leasehold');
+    const flags = `-n default --kubeconfig ${folder('kubeconfig')} --context leasehold-dev`;
+    await page.getByText(`kubectl logs billing ${flags}`).waitFor();
+    await page.getByRole('button', { name: 'Ask for the lock' }).click();
+    const dialog = page.getByRole('dialog');
+    await dialog.getByText('In leasehold-dev as kubernetes-admin').waitFor();
+    const command = dialog.getByText(`leasehold release invoices --ask ${flags}`);
+    await command.waitFor({ state: 'attached' });
+  });
+
+  it('works through a tunnel with another local port', async () => {
+    const address = new URL(dashboard.address);
+    const target = Number(address.port);
+    const tunnel = createServer((socket) => {
+      const upstream = connectSocket(target, '127.0.0.1');
+      pipeline(socket, upstream, socket, () => undefined);
+    });
+    address.port = String(await freePort());
+    await once(tunnel.listen(Number(address.port), '127.0.0.1'), 'listening');
+    onTestFinished(() => void tunnel.close());
+    await (await client('first')).lock('invoices').acquire();
+    await page.goto(address.href);
+    await open('invoices');
+    await page.getByRole('button', { name: 'Ask for the lock' }).click();
+    await page.getByRole('dialog').getByText('It decides itself.').waitFor();
+  });
+
+  it('opens a link from another site, but only in a browser that has had the secret', async () => {
+    await (await client('first')).lock('invoices').acquire();
+    const link = `${new URL(dashboard.address).origin}/#/lock/default/invoices`;
+    const body = `<a href="${link}">look</a>`;
+    await page.route('http://chat.test/', (route) =>
+      route.fulfill({ contentType: 'text/html', body }),
+    );
+    const click = async (): Promise<void> => {
+      await page.goto('http://chat.test/');
+      await page.getByRole('link').click();
+    };
+    await click();
+    await page.getByRole('heading', { name: 'invoices', level: 1 }).waitFor();
+    expect(page.url()).toBe(link);
+    await page.context().clearCookies();
+    await click();
+    await page.getByText('Open the whole address that the dashboard printed').waitFor();
+  });
+
+  it('serves more windows than a browser has connections, also after the first one closes', async () => {
+    await (await client('first')).lock('before').acquire();
+    let last = page;
+    for (let windows = 1; windows < 7; windows += 1) {
+      last = await page.context().newPage();
+      await last.goto(`${new URL(dashboard.address).origin}/#/lock/default/before`);
+    }
+    await last.getByRole('heading', { name: 'Holder' }).waitFor();
+    await last.getByRole('link', { name: 'All' }).click();
+    await last.getByRole('link', { name: 'before' }).waitFor();
+    await page.close();
+    await (await client('second')).lock('after').acquire();
+    await last.getByRole('link', { name: 'after' }).waitFor();
+  });
+
+  it('says that a namespace does not exist', async () => {
+    await using mistyped = await start(false, 'biling');
+    await page.goto(mistyped.address);
+    await page.getByText('Namespace biling does not exist.').waitFor();
+    expect(await page.getByText('Nothing is stuck').count()).toBe(0);
+  });
+
+  it('asks to log in again when the credentials expire, and offers no repair meanwhile', async () => {
+    await writeLock('invoices', { 'holder.billing': (await hangingPod('billing'))(0) });
+    await open('invoices');
+    const { port } = server;
+    await server.stop();
+    // A server with the same certificate and another key for tokens.
+    server = await ApiServer.start({ port, state: { ...server.state(), tokenKey: 'other' } });
+    await page.getByText('Log in again', { exact: true }).waitFor();
+    await page.getByText('This page is out of date').waitFor();
+    expect(await page.getByRole('button', { name: 'Ask for the lock' }).isDisabled()).toBe(true);
+  });
+
+  it('shows a lock while it is handed over, and who had it before', async () => {
+    const [first, second] = [await client('first'), await client('second')];
+    const held = await first.lock('invoices').acquire();
+    await open('invoices');
+    await page.getByText('Nobody waits.').waitFor();
+    const next = second.lock('invoices').acquire();
+    await page.getByRole('heading', { name: 'Queue of 1' }).waitFor();
+    await held.release();
+    const timeline = page.locator('.spans li');
+    await timeline.filter({ hasText: 'second' }).filter({ hasText: 'has it now' }).waitFor();
+    await timeline.filter({ hasText: 'first' }).filter({ hasText: 'released' }).waitFor();
+    await page.getByText('The holder has changed. second has it now.').waitFor();
+    await (await next).release();
+    await page.getByText('Nobody uses it now').waitFor();
+    await timeline.filter({ hasText: 'second' }).filter({ hasText: 'released' }).waitFor();
+  });
+
+  it('takes a lock after a dialog, but not from a holder that the user has not seen', async () => {
+    const [first, second] = [await client('first'), await client('second')];
+    const held = await first.lock('invoices').acquire();
+    const next = second.lock('invoices').acquire();
+    await open('invoices');
+    await page.getByText('More', { exact: true }).click();
+    const take = page.getByRole('button', { name: 'Take by force' });
+    const dialog = page.getByRole('dialog');
+    await take.click();
+    await dialog.getByText('Two processes may work at once.').waitFor();
+    await held.release();
+    const taken = await next;
+    await dialog.getByRole('button', { name: 'Take by force' }).click();
+    await dialog.getByText(/^Nothing was changed/).waitFor();
+    await dialog.getByRole('button', { name: 'Close' }).click();
+    await page.getByText('Nobody waits.').waitFor();
+    const last = first.lock('invoices').acquire();
+    await take.click();
+    await dialog.getByText('The same in a terminal').click();
+    await dialog.getByText(/^leasehold release invoices --force --attempt /).waitFor();
+    expect(taken.valid).toBe(true);
+    await dialog.getByRole('button', { name: 'Take by force' }).click();
+    await dialog.getByText('Done', { exact: true }).waitFor();
+    expect((await last).fence).toBeGreaterThan(taken.fence);
+  });
+
+  it('offers to delete the Pod of a holder that does not release the lock when asked', async () => {
+    const entry = await hangingPod('billing');
+    await writeLock('invoices', { 'holder.billing': entry(0) });
+    await open('invoices');
+    await page.getByRole('button', { name: 'Ask for the lock' }).click();
+    const dialog = page.getByRole('dialog');
+    await dialog.getByRole('textbox').fill('a deployment waits');
+    await dialog.getByText("--reason 'a deployment waits'").waitFor({ state: 'attached' });
+    await dialog.getByRole('button', { name: 'Ask for the lock' }).click();
+    await dialog.getByText('billing has been asked, and still has it.').waitFor();
+    expect(await dialog.getByText('Done').count()).toBe(0);
+    await dialog.getByRole('button', { name: 'Delete the Pod' }).click();
+    await dialog.getByText('Nothing starts another Pod in its place.').waitFor();
+    await dialog.getByRole('button', { name: 'Delete the Pod' }).click();
+    await dialog.getByText('billing is ending, and still has lock invoices.').waitFor();
+    await send('DELETE', `${LEASES}/invoices`);
+    await dialog.getByText('lock invoices was released.').waitFor();
+    await dialog.getByRole('button', { name: 'Close' }).click();
+    await page.locator('.spans li').getByText('its Pod was deleted here').waitFor();
+  });
+
+  it('warns of an edited entry only as long as its probable holder may work', async () => {
+    await writeLock('rebuild', { 'holder.billing': 'sesion=billing' });
+    await open('rebuild');
+    const dialog = page.getByRole('dialog');
+    const remove = page.getByRole('button', { name: 'Remove the entry' });
+    await remove.click();
+    await dialog.getByText(/^Its session is gone/).waitFor();
+    await hangingPod('billing');
+    await page.getByText('renews, so it lives').waitFor();
+    await dialog.getByRole('button', { name: 'Remove the entry' }).click();
+    await dialog.getByText(/^Nothing was changed/).waitFor();
+    await dialog.getByRole('button', { name: 'Close' }).click();
+    await remove.click();
+    await dialog.getByText('probably billing').waitFor();
+    await dialog.getByText('Two processes may work at once.').waitFor();
+    await dialog.getByRole('button', { name: 'Delete the Pod' }).click();
+    await dialog.getByText('Its program is told to end.').waitFor();
+    await dialog.getByRole('button', { name: 'Delete the Pod' }).click();
+    await dialog.getByText('Done', { exact: true }).waitFor();
+    await dialog.getByRole('button', { name: 'Close' }).click();
+    await page.getByText('renews, so it lives').waitFor({ state: 'detached' });
+    await remove.click();
+    await dialog.getByText(/^Pod billing is gone\.|^Its session is gone/).waitFor();
+    expect(await dialog.getByText('Two processes may work at once.').count()).toBe(0);
+    await dialog.getByRole('button', { name: 'Remove the entry' }).click();
+    await dialog.getByText('Done', { exact: true }).waitFor();
+    await page.getByText('sesion=billing').waitFor({ state: 'detached' });
+  });
+
+  it('lets the user choose which Pod of a deadlock to delete', async () => {
+    const [orders, stock] = [await hangingPod('orders', 'orders-7f'), await hangingPod('stock')];
+    await writeLock('x', { 'holder.orders': orders(9), 'queue.stock': stock(3, ' seen=1') });
+    await writeLock('y', { 'holder.stock': stock(9), 'queue.orders': orders(2, ' seen=1') });
+    await page.getByRole('button', { name: 'Delete one Pod' }).click();
+    const dialog = page.getByRole('dialog');
+    await dialog.getByText('ReplicaSet orders-7f starts another Pod in its place.').waitFor();
+    await dialog.getByRole('radio', { name: /^stock/ }).click();
+    await dialog.getByText('Nothing starts another Pod in its place.').waitFor();
+    await dialog.getByRole('button', { name: 'Delete this Pod' }).click();
+    await dialog.getByText('stock is ending, and still has lock y.').waitFor();
+  });
+
+  it('shows names and metadata of strangers as text', async () => {
+    const name = '<img src=x onerror=document.title="run">';
+    const lock = (await client('first')).lock(name);
+    await lock.acquire({ metadata: { by: name } });
+    await open(name);
+    await page.locator('dd').filter({ hasText: 'onerror' }).waitFor();
+    expect(await page.locator('img[src=x]').count()).toBe(0);
+    expect(await page.title()).not.toBe('run');
+  });
+
+  it('finds a lock that a lock server has, and shows its holder and queue', async () => {
+    const [first, second] = [await client('first'), await client('second')];
+    const held = await first.server('orders').lock('order-17').acquire();
+    const next = second.server('orders').lock('order-17').acquire();
+    await open('order-17');
+    await page.getByRole('link', { name: 'first', exact: true }).waitFor();
+    await page.getByRole('heading', { name: 'Queue of 1' }).waitFor();
+    await held.release();
+    await next;
+    await page.getByText('Nobody waits.').waitFor();
+    await open('orders');
+    await page.getByRole('heading', { name: 'Locks: 1' }).waitFor();
+    await page.getByRole('link', { name: 'order-17' }).waitFor();
+  });
+
+  it('tells how to unlock a state that a run of Terraform has left locked', async () => {
+    const id = await lockState();
+    await page.getByText(/^anna@ci-7 locked it/).waitFor();
+    await open('tfstate-default-network');
+    await page.getByText(`terraform force-unlock ${id}`).waitFor();
+  });
+
+  it('names a lock with a queue, although nothing is stuck yet', async () => {
+    await contend(0.4, { invoices: ['first', 'second'] });
+    await page.getByText(/^Nothing is stuck\. invoices: 1 waits, for [2-5]\ds\./).waitFor();
+  });
+
+  it('names all locks of a deadlock, and shows each of them as that in the list', async () => {
+    await contend(0.8, { warehouse: ['first', 'second'], orders: ['second', 'first'] });
+    const trouble = page.locator('.troubles li');
+    await trouble.getByRole('link', { name: 'orders', exact: true }).waitFor();
+    await trouble.getByRole('link', { name: 'warehouse', exact: true }).waitFor();
+    expect(await trouble.count()).toBe(1);
+    expect(await page.locator('.state.bad').allInnerTexts()).toEqual(Array(3).fill('deadlock'));
+  });
+
+  it('says that it reads until the Leases have arrived', async () => {
+    const { port } = server;
+    await server.stop();
+    const early = await start();
+    await page.goto(early.address);
+    await page.getByText('Reading the Leases').waitFor();
+    const nothing = page.getByText('No lock, election or job is in use.');
+    expect(await nothing.count()).toBe(0);
+    server = await ApiServer.start({ port, state: server.state() });
+    await nothing.waitFor();
+    await early[Symbol.asyncDispose]();
+  });
+
+  it('counts what the search finds', async () => {
+    const first = await client('first');
+    await Promise.all(['invoices', 'orders'].map((name) => first.lock(name).acquire()));
+    await page.getByRole('button', { name: 'Locks 2' }).waitFor();
+    await page.getByRole('searchbox').fill('invoices');
+    await page.getByRole('button', { name: 'Locks 1' }).waitFor();
+  });
+
+  it.for([3, 40])('keeps one of %i rows under the pointer when an alert comes', async (count) => {
+    const first = await client('first');
+    const names = Array.from({ length: count }, (_, number) => `order-${String(number + 10)}`);
+    await Promise.all(names.map((name) => first.lock(name).acquire()));
+    const row = page.getByRole('link', { name: 'order-12', exact: true });
+    await row.hover();
+    const before = await row.boundingBox();
+    await lockState();
+    await page.getByText(/^anna@ci-7 locked it/).waitFor();
+    const after = await row.boundingBox();
+    // Browsers scroll by whole pixels.
+    expect(Math.abs((after?.y ?? NaN) - (before?.y ?? NaN))).toBeLessThanOrEqual(1);
+  });
+
+  it('shows new locks again after a search has removed the row under the pointer', async () => {
+    const first = await client('first');
+    await Promise.all(['invoices', 'orders'].map((name) => first.lock(name).acquire()));
+    await page.getByRole('link', { name: 'orders', exact: true }).hover();
+    const search = page.getByRole('searchbox');
+    await search.fill('nothing');
+    await page.getByText(/^No match/).waitFor();
+    await search.hover();
+    await search.fill('');
+    await page.getByRole('link', { name: 'orders', exact: true }).waitFor();
+    await first.lock('new').acquire();
+    await page.getByRole('link', { name: 'new', exact: true }).waitFor();
+  });
+
+  it('answers nobody without the cookie, and no other site', async () => {
+    const { origin } = new URL(dashboard.address);
+    const [own] = await page.context().cookies();
+    const cookie = `${own?.name ?? ''}=${own?.value ?? ''}`;
+    const ask = (path: string, headers: IncomingHttpHeaders) => answerOf(origin + path, headers);
+    expect((await ask('/page.js', { cookie })).status).toBe(200);
+    const nothing = { status: 403, body: '' };
+    const guess = 'x'.repeat(own?.value.length ?? 0);
+    for (const path of ['/', '/news', '/page.js', '/?key=', `/?key=${guess}`]) {
+      expect(await ask(path, {})).toEqual(nothing);
+      for (const key of ['', guess]) {
+        expect(await ask(path, { cookie: `${own?.name ?? ''}=${key}` })).toEqual(nothing);
+      }
+      expect(await ask(path, { cookie, host: 'leasehold.example' })).toEqual(nothing);
+      expect(await ask(path, { cookie, origin: 'http://other.example' })).toEqual(nothing);
+      expect(await ask(path, { cookie, 'sec-fetch-site': 'cross-site' })).toEqual(nothing);
+      const framed = { cookie, 'sec-fetch-site': 'same-site', 'sec-fetch-dest': 'iframe' };
+      expect(await ask(path, framed)).toEqual(nothing);
+      expect(await ask(path, { cookie, origin: 'http://127.0.0.1:1' })).toEqual(nothing);
+    }
+    const { port, search } = new URL(dashboard.address);
+    for (const name of ['localhost.example', '127.0.0.1.example', 'x.localhost']) {
+      const host = `${name}:${port}`;
+      const rebound = await ask(`/${search}`, { cookie, host, accept: 'text/html' });
+      expect(rebound).toEqual({
+        status: 403,
+        body: expect.not.stringMatching(/leasehold/) as string,
+      });
+    }
+    const link = { cookie, 'sec-fetch-site': 'cross-site', 'sec-fetch-dest': 'document' };
+    expect(await ask('/news', link)).toEqual(nothing);
+    expect((await ask('/', link)).body).not.toContain(own?.value);
+  });
+
+  it('has no buttons that change something if it may only read', async () => {
+    await (await client('first')).lock('invoices').acquire();
+    const reader = await start(true);
+    await page.goto(reader.address);
+    await open('invoices');
+    await page.getByRole('heading', { name: 'Holder' }).waitFor();
+    expect(await page.locator('.actions').count()).toBe(0);
+    const status = 'fetch("/repairs", { method: "POST", body: "{}" }).then((one) => one.status)';
+    expect(await page.evaluate(status)).toBe(404);
+    await reader[Symbol.asyncDispose]();
+  });
+
+  it('says so when the API server is lost, and catches up', async () => {
+    const { port } = server;
+    await (await client('first')).lock('before').acquire();
+    await page.getByRole('link', { name: 'before' }).waitFor();
+    await server.stop();
+    await page
+      .getByText(/^Unknown since/)
+      .first()
+      .waitFor();
+    server = await ApiServer.start({ port, state: server.state() });
+    await page.getByText('Live').waitFor();
+    await (await client('second')).lock('after').acquire();
+    await page.getByRole('link', { name: 'after' }).waitFor();
+  });
+});
+
+needs(BROWSER).test(
+  'the page of the demo shows that the late write of a frozen worker is refused',
+  async () => {
+    const ending = new AbortController();
+    const started = Promise.withResolvers<string>();
+    const demo = runDemo(
+      {
+        ...{ seconds: 60, isPatient: true, seed: 7, terminal: false, folder: folder('page') },
+        signal: ending.signal,
+      },
+      ({ event }) => {
+        if (event.type === 'server') started.resolve(event.page);
+      },
+    );
+    onTestFinished(async () => {
+      ending.abort();
+      await demo;
+    });
+    await page.goto(await started.promise);
+
+    // From the first button on, the demo strikes nobody by itself.
+    await page
+      .getByRole('button', { name: /^Kill lock-server/ })
+      .first()
+      .click();
+    await page
+      .getByText(/^lock-server-\d+ killed/)
+      .first()
+      .waitFor();
+    await page
+      .getByRole('button', { name: /^Freeze worker/ })
+      .first()
+      .click();
+    const cards = page.locator('.card');
+    const frozen = cards.filter({ hasText: /old token/ }).first();
+    const name = await frozen.locator('b').textContent();
+    const token = (await frozen.locator('small').textContent())?.replace('old ', '');
+    await cards.getByText('has the lock', { exact: true }).waitFor();
+    await frozen.getByRole('button', { name: 'Go on' }).click();
+    const refusal = `Late write of ${String(name)} with ${String(token)} refused: the account has accepted token`;
+    await page.getByText(refusal).waitFor();
+
+    ending.abort();
+    expect(await demo).toMatchObject({ overlaps: 0 });
+  },
+);
+
+async function answerOf(
+  url: string,
+  headers: IncomingHttpHeaders,
+): Promise<{ status: number | undefined; body: string }> {
+  const [answer] = (await once(request(url, { headers }).end(), 'response')) as [IncomingMessage];
+  return { status: answer.statusCode, body: await text(answer) };
+}

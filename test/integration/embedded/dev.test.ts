@@ -1,0 +1,123 @@
+import { readFile, stat, writeFile } from 'node:fs/promises';
+import { createServer, type AddressInfo } from 'node:net';
+import { describe, expect, it } from 'vitest';
+import { connect } from '../../../src/index.ts';
+import { useDirectory } from '../../support/directory.ts';
+import { eventually, Program } from '../../../harness/process/program.ts';
+import { LONG_TTL } from '../../../harness/util/durations.ts';
+import { LARGE_VERSION } from '../../../harness/cluster/large-version.ts';
+
+const directory = useDirectory();
+
+function dev(...words: readonly string[]): Program {
+  return Program.start(['dev', ...words], { TMPDIR: directory() });
+}
+
+async function kubeconfigOf(program: Program): Promise<string> {
+  const [, file = ''] = await program.printed(/^export KUBECONFIG=(\S+)$/m);
+  await program.printed(/is ready/);
+  return file;
+}
+
+describe('leasehold dev', () => {
+  it('runs until a signal, and leaves nothing behind', async () => {
+    const program = dev();
+    const kubeconfig = await kubeconfigOf(program);
+    expect((await stat(kubeconfig)).mode & 0o777).toBe(0o600);
+    const leasehold = await connect({ kubeconfig, ttl: LONG_TTL });
+    const fence = await leasehold.lock('a').run(({ fence }) => fence);
+    expect(fence).toBeGreaterThan(0n);
+    await leasehold.close();
+    expect(await program.end()).toMatchObject({ code: 0, errors: '' });
+    await expect(stat(kubeconfig)).rejects.toMatchObject({ code: 'ENOENT' });
+  });
+
+  it('shows its locks in the browser, and tells so in a comment for the shell', async () => {
+    const program = dev();
+    const kubeconfig = await kubeconfigOf(program);
+    const [, address = ''] = await program.printed(/^# In the browser: (\S+)$/m);
+    const cookie = (await fetch(address)).headers.get('set-cookie')?.split(';')[0] ?? '';
+    const leasehold = await connect({ kubeconfig, ttl: LONG_TTL });
+    await leasehold.lock('shown').acquire();
+    const { origin } = new URL(address);
+    const view = await eventually('the lock on its page', async () => {
+      const page = await fetch(`${origin}/pages/lock/default/shown`, { headers: { cookie } });
+      return ((await page.json()) as { view?: object }).view;
+    });
+    expect(view).toMatchObject({ name: 'shown', state: 'held' });
+    await leasehold.close();
+    expect(await program.end()).toMatchObject({ code: 0, errors: '' });
+
+    const quiet = dev('--no-dashboard');
+    await kubeconfigOf(quiet);
+    expect((await quiet.end()).output).not.toContain('http://');
+  });
+
+  it('keeps its state in a file, and its versions grow on', async () => {
+    const state = directory('state.json');
+    const kubeconfig = directory('kubeconfig');
+    const fences: bigint[] = [];
+    const servedFences: bigint[] = [];
+    for (let run = 0; run < 2; run += 1) {
+      const program = dev('--state', state, '--kubeconfig', kubeconfig);
+      await kubeconfigOf(program);
+      const leasehold = await connect({ kubeconfig, ttl: LONG_TTL });
+      fences.push(await leasehold.lock('kept').run(({ fence }) => fence));
+      const served = await leasehold.server('orders').lock('kept').acquire();
+      servedFences.push(served.fence);
+      await leasehold.close();
+      expect(await program.end('SIGINT')).toMatchObject({ code: 0 });
+    }
+    expect((await stat(state)).mode & 0o777).toBe(0o600);
+    expect(fences[1]).toBeGreaterThan(fences[0] ?? 0n);
+    expect(servedFences[1]).toBeGreaterThan(servedFences[0] ?? 0n);
+  });
+
+  it('raises the version of a state to --initial-resource-version, and continues there after a restart', async () => {
+    const fences: bigint[] = [];
+    for (const flags of [[], ['--initial-resource-version', String(LARGE_VERSION)], []]) {
+      const program = dev('--no-dashboard', '--state', directory('large.json'), ...flags);
+      const leasehold = await connect({ kubeconfig: await kubeconfigOf(program), ttl: LONG_TTL });
+      fences.push(await leasehold.lock('kept').run(({ fence }) => fence));
+      await leasehold.close();
+      expect(await program.end()).toMatchObject({ code: 0, errors: '' });
+    }
+    const [small = 0n, large = 0n, restarted = 0n] = fences.map((fence) => fence / 65_536n);
+    expect(small).toBeLessThan(1_000n);
+    expect(large).toBeGreaterThan(LARGE_VERSION);
+    expect(restarted).toBeGreaterThan(large);
+    expect(restarted).toBeLessThan(large + 10_000n);
+  });
+
+  it('rejects an invalid --initial-resource-version as wrong usage', async () => {
+    const { code, errors } = await dev('--initial-resource-version', '1e18').finished;
+    expect(code).toBe(64);
+    expect(errors).toContain('--initial-resource-version must be an integer from 1 to');
+  });
+
+  it('says in one line that the port is taken', async () => {
+    const other = createServer();
+    await new Promise<void>((resolve) => other.listen(0, '127.0.0.1', resolve));
+    const { port } = other.address() as AddressInfo;
+    const { code, errors } = await dev('--port', String(port)).finished;
+    other.close();
+    expect(code).toBe(71);
+    expect(errors).toMatch(/^leasehold: port \d+ is taken .*\n$/);
+  });
+
+  it("overwrites nobody's kubeconfig, and reads no state of others", async () => {
+    const file = directory('own.yaml');
+    await writeFile(file, 'apiVersion: v1\nkind: Config\n');
+    expect((await dev('--kubeconfig', file).finished).code).toBe(74);
+    expect((await dev('--state', file).finished).code).toBe(74);
+    expect(await readFile(file, 'utf8')).toBe('apiVersion: v1\nkind: Config\n');
+  });
+
+  it('logs requests when asked to', async () => {
+    const program = dev('--verbose');
+    const kubeconfig = await kubeconfigOf(program);
+    const leasehold = await connect({ kubeconfig, ttl: LONG_TTL });
+    await leasehold.close();
+    expect((await program.end()).errors).toMatch(/^leasehold: POST \/apis\/\S+ 201$/m);
+  });
+});

@@ -1,0 +1,24 @@
+/**
+ * An application that ends by a signal, with nothing that catches what it is told then. It has two clients: one
+ * works under a lock, and takes its time to end; the other waits for everything that somebody else has.
+ */
+import { once } from 'node:events';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { connect } from '../../../src/index.ts';
+import { LONG_TTL } from '../../../harness/util/durations.ts';
+
+const [kubeconfig = '', identity = '', option = '', endsAfter = '500'] = process.argv.slice(2);
+const options = { kubeconfig, identity, ttl: LONG_TTL, [option]: true };
+const [working, waiting] = [await connect(options), await connect(options)];
+void waiting.lock('busy').run(() => undefined);
+void waiting.lockAll([`${identity}-free`, 'busy']).acquire();
+void waiting.latch('imported', { count: 1 }).wait();
+void waiting.election('busy-election').acquire();
+await waiting.lock(`${identity}-held`).acquire();
+await working.lock(`${identity}-work`).run(async ({ signal }) => {
+  process.stdout.write('works\n');
+  await once(signal, 'abort');
+  process.stdout.write('stops\n');
+  await sleep(Number(endsAfter));
+  process.stdout.write('stopped\n');
+});

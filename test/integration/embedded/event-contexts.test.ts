@@ -1,0 +1,44 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { beforeAll, expect, it } from 'vitest';
+import type { Held, Leasehold } from '../../../src/index.ts';
+import { ApiServer, connectToServer } from '../../../src/testing/index.ts';
+import { LONG_TTL } from '../../../harness/util/durations.ts';
+
+const caller = new AsyncLocalStorage<string>();
+const told: string[] = [];
+
+let server: ApiServer;
+let leasehold: Leasehold;
+
+beforeAll(async () => {
+  server = await ApiServer.start();
+  leasehold = await connectToServer(server, {
+    ttl: LONG_TTL,
+    onEvent: ({ type }) => {
+      if (type === 'acquired' || type === 'released')
+        told.push(`${type} ${String(caller.getStore())}`);
+    },
+  });
+  return async () => {
+    await leasehold.close();
+    await server.stop();
+  };
+});
+
+// By its context an application finds the trace to which a span belongs.
+it.for([
+  ['a lock', () => leasehold.lock('a').acquire()],
+  ['a lock to read by', () => leasehold.readWriteLock('b').read.acquire()],
+  ['a permit', () => leasehold.semaphore('c', { permits: 1 }).acquire()],
+] as const)('tells whoever waited for %s of it in its own context', async ([, acquire]) => {
+  told.length = 0;
+  const callers = ['first', 'second', 'third'];
+  const use = async (): Promise<void> => {
+    const held: Held = await acquire();
+    await held.release();
+  };
+  await Promise.all(callers.map((name) => caller.run(name, use)));
+  expect(told.toSorted()).toEqual(
+    ['acquired', 'released'].flatMap((type) => callers.map((name) => `${type} ${name}`)),
+  );
+});

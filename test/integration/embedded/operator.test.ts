@@ -1,0 +1,95 @@
+import { readFileSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
+import { platform } from 'node:os';
+import { beforeEach, describe, expect, onTestFinished } from 'vitest';
+import { sum } from '../../../harness/util/statistics.ts';
+import { ApiServer } from '../../../src/testing/index.ts';
+import { useDirectory } from '../../support/directory.ts';
+import { Program, eventually } from '../../../harness/process/program.ts';
+import { needs } from '../../support/conditions.ts';
+import { LOCKS, NAMESPACE, PODS, SESSIONS, populate, putPod, terminated } from '../../../harness/cluster/population.ts';
+
+/**
+ * `npm run bench -- operator` measures the 150 that are promised of the built program. Tests run the sources, for which
+ * Node's own compiler takes up to 40 more: 137 to 147 were measured here.
+ */
+const MOST_MEBIBYTES = 170;
+/** As in the chart's Deployment: Node takes the second value from the Pod's memory limit. */
+const NODE_OPTIONS = '--max-semi-space-size=4 --max-old-space-size=256';
+
+const directory = useDirectory();
+let server: ApiServer;
+let served: string[];
+
+beforeEach(async () => {
+  served = [];
+  server = await ApiServer.start({
+    onServed: ({ method, url }) => served.push(`${method} ${url}`),
+  });
+  return () => server.stop();
+});
+
+describe('leasehold operator', () => {
+  needs({ description: 'the /proc of Linux', isMet: platform() === 'linux' }).test(
+    `knows ${String(SESSIONS)} sessions, ${String(LOCKS)} locks and ${String(PODS)} Pods in ${String(MOST_MEBIBYTES)} MiB, and reads no more than it must`,
+    async () => {
+      populate(server.handler.store);
+      const kubeconfig = directory('kubeconfig');
+      await writeFile(kubeconfig, server.kubeconfig(), { mode: 0o600 });
+      const operator = Program.start(['operator', '--port', '0'], {
+        KUBECONFIG: kubeconfig,
+        NODE_OPTIONS,
+      });
+      onTestFinished(() => void operator.child.kill());
+      const [, port = ''] = await operator.printed(/"event":"started","port":(\d+)/);
+      const metrics = async (): Promise<string> =>
+        (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
+      await eventually('the first sweep', async () => {
+        return (await metrics()).includes(`leasehold_sessions{state="live"} ${String(SESSIONS)}`);
+      });
+      await eventually('the look at the Leases of others', () => {
+        return served.some((request) => request.includes('%21leasehold.dev'));
+      });
+      const text = await metrics();
+      const labels = `namespace="${NAMESPACE}",lock_namespace="${NAMESPACE}"`;
+      expect(text).toContain(`leasehold_locks{${labels}} ${String(LOCKS)}`);
+      expect(text).toContain(`leasehold_pods ${String(PODS)}`);
+
+      const before = served.length;
+      const { store } = server.handler;
+      putPod(store, 7, terminated(7));
+      const left = LOCKS - (LOCKS / SESSIONS) * (SESSIONS / PODS);
+      const locks = (): number =>
+        store.list('leases').filter(({ metadata }) => metadata.name?.startsWith('lock-')).length;
+      await eventually('the locks of that Pod to go', () => locks() === left);
+      await eventually('the Events', () => store.list('events').length === 10);
+      // One list, a write for each session, a read and a write for each lock, and the Events; and a
+      // read and a list for elections of others. The rest is the operator's own election.
+      const isOwn = (request: string): boolean => request.includes('leases/leasehold-operator');
+      const needed = (): string[] => served.slice(before).filter((request) => !isOwn(request));
+      const count = 1 + 5 + 2 * 10 + 10 + 2;
+      await eventually('the requests', () => needed().length >= count);
+      expect(needed()).toHaveLength(count);
+      // Watches are served when they end.
+      const isOver = (request: string): boolean => !/[?&]watch=/.test(request);
+      await eventually('a count of all requests, those of its election included', async () => {
+        const counts = [
+          ...(await metrics()).matchAll(
+            /^leasehold_api_requests_total\{verb="(?!watch")\w+",code="(\w+)"\} (\d+)$/gm,
+          ),
+        ];
+        const total = (rows: typeof counts): number => sum(rows.map(([, , some]) => Number(some)));
+        const answered = total(counts.filter(([, code]) => code !== 'none'));
+        // A request without an answer may never have arrived.
+        const { length } = served.filter(isOver);
+        return answered <= length && length <= total(counts);
+      });
+
+      const status = readFileSync(`/proc/${String(operator.pid)}/status`, 'latin1');
+      const mebibytes = Number(/VmRSS:\s+(\d+)/.exec(status)?.[1]) / 1_024;
+      process.stdout.write(`resident, from the sources: ${mebibytes.toFixed(0)} MiB\n`);
+      expect(mebibytes).toBeLessThan(MOST_MEBIBYTES);
+      expect(await operator.end()).toMatchObject({ code: 0, errors: '' });
+    },
+  );
+});

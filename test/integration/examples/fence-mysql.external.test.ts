@@ -1,0 +1,246 @@
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import type { PeerServer } from '../../../harness/databases/peer-server.ts';
+import { eventually, Program } from '../../../harness/process/program.ts';
+import { needs } from '../../support/conditions.ts';
+import { columnRecipe, LARGE, pipe, releasedScript, removal, script } from './fence-scripts.ts';
+import {
+  clientOptions,
+  findMariadb,
+  findMysql,
+  isReady,
+  startServer,
+  type Installation,
+} from './mysql-servers.ts';
+
+const NO_TOKEN = 'this transaction has shown no fencing token';
+const STRICT = 'STRICT_TRANS_TABLES';
+const NOT_STRICT = 'NO_ENGINE_SUBSTITUTION';
+
+for (const [name, installation, description] of [
+  ['MariaDB', findMariadb(), 'MariaDB (apt-get install mariadb-server-core mariadb-client-core)'],
+  ['MySQL', findMysql(), 'mysqld of MySQL 8.0.29 or later, in the PATH or in LEASEHOLD_MYSQLD'],
+] as const) {
+  needs({ description, isMet: installation !== undefined }).describe(
+    `leasehold fence mysql on ${name}`,
+    () => {
+      if (installation) defineTests(installation);
+    },
+  );
+}
+
+function defineTests(installation: Installation): void {
+  let server: PeerServer;
+  const options = (user?: string): string[] => [
+    ...clientOptions(server.port, user),
+    '--default-character-set=utf8mb4',
+    '--skip-column-names',
+    'shop',
+  ];
+  /** Runs statements on a new connection, and throws at the first error. */
+  const sql = (text: string, user?: string): string =>
+    pipe(installation.client, options(user), text);
+  const install = (text: string, user?: string): string =>
+    pipe(installation.client, [...options(user), '--delimiter=//'], text);
+  const writePrice = (token: string, user?: string): string =>
+    sql(
+      `begin; call leasehold_fence('prices', ${token}); update prices set price = 2; commit`,
+      user,
+    );
+
+  function connect(): Program {
+    const program = Program.spawn(
+      installation.client,
+      [...options(), '--unbuffered', '--force'],
+      {},
+    );
+    onTestFinished(async () => {
+      await program.end('SIGKILL');
+    });
+    return program;
+  }
+
+  async function restart(): Promise<void> {
+    await server.kill();
+    await server.restart();
+    await eventually('the server to restart', () => isReady(installation, server.port));
+  }
+
+  beforeAll(async () => {
+    server = await startServer(installation);
+  });
+  afterAll(() => server[Symbol.asyncDispose]());
+  beforeEach(() => {
+    pipe(
+      installation.client,
+      clientOptions(server.port),
+      `set global sql_mode = default; drop database if exists shop; create database shop; use shop;
+       create table prices (price int); insert into prices values (1);
+       create table account (id int auto_increment primary key, balance int);`,
+    );
+  });
+
+  it('refuses late writes, and those without a token', async () => {
+    const [before, after, observer] = [connect(), connect(), connect()];
+    const scripts = [
+      await script('mysql', '--table', 'prices'),
+      await script('mysql', '--table', 'account', '--lock', 'account-{id}'),
+    ];
+    for (const text of [...scripts, ...scripts]) {
+      install(text);
+    }
+
+    before.write("begin; call leasehold_fence('prices', 81240); select 'shown';\n");
+    await before.printed(/shown/);
+    after.write(
+      "begin; call leasehold_fence('prices', 81252); select 'found', price from prices;\n",
+    );
+    await eventually('the new holder to wait', () => {
+      observer.write("show global status like 'innodb_row_lock_current_waits';\n");
+      return /waits\t1/.test(observer.output);
+    });
+    before.write('update prices set price = 2; commit;\n');
+    await after.printed(/found\t2/);
+    after.write("update prices set price = 3; commit; select 'done';\n");
+    await after.printed(/done/);
+    for (const late of [before, after]) {
+      late.write("call leasehold_fence('prices', 81240); update prices set price = 4;\n");
+      late.write("select 'left', price from prices;\n");
+      await late.printed(/left\t3/);
+      expect(late.errors).toContain('stale fencing token 81240: 81252 has been used since (lock');
+      expect(late.errors).toContain('shown no fencing token (lock prices)');
+    }
+
+    before.write(`insert into account (balance) values (1), (1);
+        begin; call leasehold_fence('account-1', 7); update account set balance = 2 where id = 1;
+        update account set balance = 3; delete from account where id = 2; commit;
+        select 'balances', group_concat(balance order by id) from account;\n`);
+    await before.printed(/balances\t2,1/);
+    expect(before.errors.match(/shown no fencing token \(lock account-2\)/g)).toHaveLength(2);
+
+    sql(removal(...scripts));
+    expect(sql('show procedure status where db = database()')).toBe('');
+    sql('update prices set price = 5; delete from account;');
+  });
+
+  it('requires a token from a connection that reuses an id after a restart', async () => {
+    install(await script('mysql', '--table', 'prices'));
+    const id = Number(sql("call leasehold_fence('prices', 7); select connection_id()"));
+    await restart();
+    let latest = 0;
+    while (latest < id - 1) latest = Number(sql('select connection_id()'));
+    const reused = connect();
+    reused.write(
+      "update prices set price = 2; select 'found', connection_id(), price from prices;\n",
+    );
+    const [, ...found] = await reused.printed(/found\t(\d+)\t(\d+)/);
+    expect(found.map(Number)).toEqual([id, 1]);
+    await reused.said(new RegExp(NO_TOKEN));
+  });
+
+  describe.each([STRICT, NOT_STRICT])('with sql_mode %s', (mode) => {
+    beforeEach(() => {
+      sql(`set global sql_mode = '${mode}'`);
+    });
+
+    it('compares tokens beyond 64 bits exactly, and rejects what is not an integer', async () => {
+      install(await script('mysql', '--table', 'prices'));
+      writePrice(LARGE.stale);
+      writePrice(`'${LARGE.current}'`);
+      for (const token of [LARGE.stale, `'${LARGE.stale}'`]) {
+        expect(() => writePrice(token)).toThrow(
+          `stale fencing token ${LARGE.stale}: ${LARGE.current} has been used since`,
+        );
+      }
+      for (const token of ['1.2e23', "'undefined'", "''", 'null', '9'.repeat(66)]) {
+        expect(() => writePrice(token)).toThrow('is not an integer (lock prices)');
+      }
+    });
+
+    it('refuses a token that the table cannot store', async () => {
+      install(await script('mysql', '--table', 'prices'));
+      sql('alter table leasehold_fences modify token bigint not null');
+      expect(() => writePrice(LARGE.current)).toThrow(/Out of range|does not fit/);
+    });
+
+    it('names the lock of a binary key in hex, even if the bytes happen to be text', async () => {
+      sql('alter table account modify id binary(16)');
+      install(await script('mysql', '--table', 'account', '--lock', 'account-{id}'));
+      const keys = ['ff'.repeat(16), 'fe'.repeat(16), '41'.repeat(16), '41'.padEnd(32, '0')];
+      for (const key of keys) {
+        const show = `call leasehold_fence('account-${key}', 7)`;
+        const insert = `insert into account values (x'${key}', 1)`;
+        const update = `update account set balance = 2 where id = x'${key}'`;
+        expect(sql(`${insert}; show warnings`)).toBe('');
+        expect(() => sql(update)).toThrow(`${NO_TOKEN} (lock account-${key})`);
+        sql(`begin; ${show}; ${update}; delete from account where id = x'${key}'; commit`);
+        expect(() => sql(insert)).toThrow(`${NO_TOKEN} (lock account-${key})`);
+      }
+    });
+
+    it('upgrades the released script, and keeps its tokens, triggers and grants', async () => {
+      install(releasedScript('mysql'));
+      sql(`drop user if exists app; create user app; grant select, update on shop.* to app;
+        grant execute on procedure leasehold_fence to app; insert into account values (1, 1)`);
+      writePrice('81252', 'app');
+      const running = connect();
+      const transaction = (balance: number): string => `begin; execute fence using @token;
+        update account set balance = ${String(balance)}; commit; select 'has', balance from account;\n`;
+      running.write(`prepare fence from "call leasehold_fence('account-1', ?)"; set @token = 7;
+        ${transaction(2)}`);
+      await running.printed(/has\t2/);
+
+      const text = await script('mysql');
+      for (const run of [text, text]) expect(install(run)).toBe('');
+      expect(() => writePrice('81240', 'app')).toThrow('81240: 81252 has been used since');
+      expect(() => sql('update prices set price = 3')).toThrow(NO_TOKEN);
+      running.write(transaction(3));
+      await running.printed(/has\t3/);
+      writePrice('81252', 'app');
+      writePrice(LARGE.current, 'app');
+
+      // A rollback of the application may run the released script again.
+      install(releasedScript('mysql'));
+      writePrice(LARGE.current, 'app');
+      expect(() => writePrice(LARGE.stale, 'app')).toThrow('stale fencing token');
+    });
+  });
+
+  it('reports tokens that the released script has clamped, and replaces them', async () => {
+    sql(`set global sql_mode = '${NOT_STRICT}'`);
+    install(releasedScript('mysql'));
+    writePrice(LARGE.current);
+    expect(sql('select token from leasehold_fences')).toBe(String(2n ** 63n - 1n));
+    const text = await script('mysql');
+    expect(install(text)).toContain('The token of lock prices was clamped to 64 bits.');
+    writePrice(LARGE.current);
+    expect(() => writePrice(LARGE.stale)).toThrow('stale fencing token');
+    expect(install(text)).toBe('');
+  });
+
+  it('keeps the lock names of text in a binary column after an upgrade', async () => {
+    sql("alter table account modify id varbinary(16); insert into account values ('josé', 1)");
+    const update = 'update account set balance = balance + 1; select balance from account';
+    const transaction = `begin; call leasehold_fence('account-josé', 7); ${update}; commit`;
+    install(releasedScript('mysql'));
+    expect(sql(transaction)).toBe('2');
+    install(await script('mysql', '--table', 'account', '--lock', 'account-{id}'));
+    expect(sql(transaction)).toBe('3');
+    expect(() => sql(update)).toThrow(`${NO_TOKEN} (lock account-josé)`);
+  });
+
+  it('can be installed by a user who has privileges on one database only', async () => {
+    sql('create user migrator; grant all on shop.* to migrator');
+    install(releasedScript('mysql').split('-- To allow writes')[0] ?? '', 'migrator');
+    install(await script('mysql'), 'migrator');
+    writePrice(LARGE.current, 'migrator');
+  });
+
+  it('compares exactly in the documented recipe for a column', () => {
+    const { definition, update } = columnRecipe('MySQL');
+    const write = (token: string): string =>
+      sql(`set @token = '${token}'; prepare recipe from '${update}';
+        execute recipe using @token, @token; select row_count()`);
+    sql(`alter table account add ${definition}; insert into account (id) values (7)`);
+    expect([LARGE.current, LARGE.stale].map(write)).toEqual(['1', '0']);
+  });
+}

@@ -1,0 +1,304 @@
+import { Client, types } from 'pg';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import type { PeerServer } from '../../../harness/databases/peer-server.ts';
+import { startPostgres } from '../../../harness/databases/postgres.ts';
+import { eventually } from '../../../harness/process/program.ts';
+import { needs, POSTGRES } from '../../support/conditions.ts';
+import { columnRecipe, LARGE, pipe, releasedScript, removal, script } from './fence-scripts.ts';
+
+needs(POSTGRES).describe('leasehold fence postgres', () => {
+  const NO_TOKEN = /^this transaction has shown no fencing token/;
+
+  let server: PeerServer;
+  let databases = 0;
+  const url = (database = `shop${String(databases)}`): string =>
+    `postgres://postgres@127.0.0.1:${String(server.port)}/${database}`;
+
+  beforeAll(async () => {
+    server = await startPostgres();
+  });
+  afterAll(() => server[Symbol.asyncDispose]());
+  beforeEach(() => {
+    databases += 1;
+    pipe('psql', [url('postgres')], `create database shop${String(databases)}`);
+  });
+
+  async function connect(): Promise<Client> {
+    const client = new Client({ connectionString: url() });
+    await client.connect();
+    onTestFinished(() => client.end());
+    return client;
+  }
+
+  function psql(text: string): void {
+    pipe('psql', [url(), '--quiet', '--set=ON_ERROR_STOP=1'], text);
+  }
+
+  it('refuses late writes, and lets a new holder see all earlier ones', async () => {
+    const [before, after, observer] = [await connect(), await connect(), await connect()];
+    await observer.query('create table prices (price int); insert into prices values (1)');
+    psql(await script('postgres', '--table', 'prices'));
+
+    for (const [level, token] of [
+      ['read committed', 81_240n],
+      ['repeatable read', 81_260n],
+    ] as const) {
+      const begin = `begin isolation level ${level}`;
+      const show = (client: Client, shown: bigint) =>
+        client.query("select leasehold.fence('prices', $1)", [shown]);
+
+      // The old holder was frozen in its transaction. The new one waits for the end of that.
+      await before.query(begin);
+      await show(before, token);
+      await after.query(begin);
+      const shown = show(after, token + 12n).then(
+        () => undefined,
+        (error: unknown) => String(error),
+      );
+      await eventually('the new holder to wait', async () => {
+        const { rowCount } = await observer.query(
+          "select from pg_stat_activity where wait_event_type = 'Lock'",
+        );
+        return rowCount === 1;
+      });
+      await before.query('update prices set price = price + 1');
+      await before.query('commit');
+      if (level === 'repeatable read') {
+        expect(await shown).toContain('could not serialize access');
+        await after.query('rollback');
+        await after.query(begin);
+        await show(after, token + 12n);
+      } else {
+        expect(await shown).toBeUndefined();
+      }
+
+      // Began before the new holder has written, and comes later.
+      await before.query(begin);
+      const { rows } = await before.query<{ price: number }>('select price from prices');
+      await after.query('update prices set price = price * 10');
+      await after.query('commit');
+      const late = show(before, token);
+      if (level === 'repeatable read') {
+        await expect(late).rejects.toThrow(/^could not serialize access/);
+        await before.query('rollback');
+      } else {
+        await expect(late).rejects.toThrow(
+          `stale fencing token ${String(token)}: ${String(token + 12n)} has been used since (lock prices)`,
+        );
+        await before.query('rollback');
+      }
+      await expect(show(before, token)).rejects.toThrow(/^stale fencing token/);
+      const { rows: stored } = await observer.query<{ price: number }>('select price from prices');
+      expect(stored).toEqual([{ price: (rows[0]?.price ?? 0) * 10 }]);
+    }
+  });
+
+  it('refuses writes without a token, until it is removed', async () => {
+    const client = await connect();
+    const table = `"Odd ""table"" 'of' ours"`;
+    await client.query(`create schema s; create table s.${table} (n int)`);
+    const text = await script(
+      'postgres',
+      '--table',
+      `s.Odd "table" 'of' ours`,
+      '--lock',
+      "o'clock",
+    );
+    psql(text);
+    const writes = [
+      `insert into s.${table} values (1)`,
+      `update s.${table} set n = 2`,
+      `truncate s.${table}`,
+      `delete from s.${table}`,
+    ];
+    for (const write of writes) await expect(client.query(write)).rejects.toThrow(NO_TOKEN);
+    await client.query("select leasehold.fence('o''clock', 7)");
+    await expect(client.query(writes.join(';'))).rejects.toThrow(NO_TOKEN);
+
+    // A role that may only write to the table, and a second run of the script by a driver.
+    await client.query(text);
+    await client.query(
+      `create role app; grant usage on schema s to app; grant all on s.${table} to app`,
+    );
+    await client.query(
+      `set role app; begin; select leasehold.fence('o''clock', 7); ${writes.join(';')}; commit`,
+    );
+    await client.query('reset role');
+    await expect(client.query("select leasehold.fence('o''clock', 6)")).rejects.toThrow(/^stale/);
+
+    await client.query(removal(text));
+    await client.query(writes.join(';'));
+  });
+
+  it('knows the lock of each row', async () => {
+    const client = await connect();
+    await client.query('create table account (id serial, balance int)');
+    psql(await script('postgres', '--table', 'account', '--lock', 'account-{id}'));
+    await client.query('insert into account (balance) values (1), (1)');
+    await client.query("begin; select leasehold.fence('account-1', 7)");
+    await client.query('update account set balance = 2 where id = 1');
+    await client.query('savepoint before');
+    for (const write of [
+      'update account set balance = 2',
+      'update account set id = 2 where id = 1',
+      'delete from account where id = 2',
+      'truncate account',
+    ]) {
+      await expect(client.query(write)).rejects.toThrow(NO_TOKEN);
+      await client.query('rollback to before');
+    }
+    await client.query('delete from account where id = 1; commit');
+    await expect(client.query('insert into account values (1, 9)')).rejects.toThrow(NO_TOKEN);
+  });
+
+  it('compares tokens beyond 64 bits exactly, however they are passed', async () => {
+    const client = await connect();
+    psql(await script('postgres'));
+    await client.query("select leasehold.fence('prices', $1)", [BigInt(LARGE.current)]);
+    for (const token of [LARGE.stale, `'${LARGE.stale}'`, `'${LARGE.stale}'::text::numeric`]) {
+      await expect(client.query(`select leasehold.fence('prices', ${token})`)).rejects.toThrow(
+        `stale fencing token ${LARGE.stale}: ${LARGE.current} has been used since`,
+      );
+    }
+  });
+
+  it('rejects values that are not integers, which could block a lock forever', async () => {
+    const client = await connect();
+    psql(await script('postgres'));
+    for (const token of ['NaN', 'Infinity', '1.5', null]) {
+      await expect(client.query("select leasehold.fence('prices', $1)", [token])).rejects.toThrow(
+        'is not an integer (lock prices)',
+      );
+    }
+  });
+
+  it('compares exactly in the documented recipe for a column', async () => {
+    const client = await connect();
+    const { definition, update } = columnRecipe('PostgreSQL');
+    await client.query(`create table account (id int, balance int, ${definition});
+      insert into account (id) values (7)`);
+    expect(await client.query(update, [LARGE.current])).toMatchObject({ rowCount: 1 });
+    expect(await client.query(update, [LARGE.stale])).toMatchObject({ rowCount: 0 });
+  });
+
+  describe.each([
+    ['the table', 'prices'],
+    ['each row', 'prices-{id}'],
+  ])('with a lock for %s', (_, lock) => {
+    const show = `select leasehold.fence('${lock.replace('{id}', '1')}', 7)`;
+    const writesTo = (table: string): string[] => [
+      `update ${table} set price = 2`,
+      `insert into ${table} values (1, 3)`,
+      `delete from ${table}`,
+    ];
+    const PARTITIONS = `
+      create table prices (id int, price int) partition by range (id);
+      create table middle partition of prices for values from (0) to (10) partition by range (id);
+      create table leaf partition of middle for values from (0) to (10);`;
+    const INHERITANCE = `
+      create table prices (id int, price int);
+      create table middle () inherits (prices);
+      create table leaf () inherits (middle);`;
+
+    it.each([
+      ['partitions of a protected table', PARTITIONS, 'prices'],
+      ['parents of a protected partition', PARTITIONS, 'leaf'],
+      ['tables that inherit from a protected table', INHERITANCE, 'prices'],
+    ])('requires a token for writes through %s', async (_, schema, protectedTable) => {
+      const client = await connect();
+      await client.query(`${schema} insert into leaf values (1, 1)`);
+      const text = await script('postgres', '--table', protectedTable, '--lock', lock);
+      psql(text + text);
+      await client.query(show);
+      for (const table of ['prices', 'middle', 'leaf']) {
+        for (const write of [...writesTo(table), `truncate ${table}`]) {
+          await expect(client.query(write), write).rejects.toThrow(NO_TOKEN);
+        }
+        await client.query(`begin; ${show}; ${writesTo(table).join(';')}; rollback`);
+      }
+
+      await client.query(removal(text).replace(/DROP SCHEMA.*/, ''));
+      await client.query(`${writesTo('leaf').join(';')}; truncate prices`);
+    });
+
+    it('protects a later partition: its rows at once, TRUNCATE after another run', async () => {
+      const client = await connect();
+      await client.query('create table prices (id int, price int) partition by range (id)');
+      const text = await script('postgres', '--table', 'prices', '--lock', lock);
+      psql(text);
+      await client.query('create table later partition of prices default');
+      await client.query(`${show}; insert into prices values (1, 1)`);
+      for (const write of writesTo('later')) {
+        await expect(client.query(write), write).rejects.toThrow(NO_TOKEN);
+      }
+      psql(text);
+      await expect(client.query('truncate later')).rejects.toThrow(NO_TOKEN);
+    });
+  });
+
+  describe('on a database with the released script', () => {
+    beforeEach(() => {
+      psql(`create table prices (id int, price int) partition by range (id);
+        create table prices_1 partition of prices default; insert into prices values (1, 1);
+        create table account (id int, balance int); insert into account values (1, 1);
+        ${releasedScript('postgres')}`);
+    });
+
+    it('keeps tokens, triggers and the prepared statements of running programs', async () => {
+      const client = await connect();
+      const calls = ['$1', '$1::bigint', '$1::int'].map((parameter) => ({
+        name: parameter,
+        text: `select leasehold.fence(name => 'account-1', shown => ${parameter})`,
+      }));
+      const releasedProgram = async (): Promise<void> => {
+        for (const call of [...calls, ...calls.map(({ text }) => ({ text }))]) {
+          await client.query('begin');
+          const { rows, fields } = await client.query({ ...call, values: [81_252] });
+          expect([rows, fields[0]?.dataTypeID]).toEqual([
+            [{ fence: '81252' }],
+            types.builtins.INT8,
+          ]);
+          await client.query('update account set balance = balance + 1; commit');
+        }
+      };
+      await releasedProgram();
+
+      psql(await script('postgres'));
+      const show = (token: string): Promise<unknown> =>
+        client.query("select leasehold.fence('account-1', $1)", [token]);
+      await expect(show('81240')).rejects.toThrow('81240: 81252 has been used since');
+      await expect(client.query('delete from account')).rejects.toThrow(NO_TOKEN);
+      await releasedProgram();
+      await show(LARGE.current);
+      await expect(show(LARGE.stale)).rejects.toThrow(/^stale/);
+    });
+
+    it('protects the partitions, also one that had a script of its own', async () => {
+      const client = await connect();
+      psql(`create table prices_2 partition of prices for values from (10) to (20);
+        insert into prices_2 values (10, 1);
+        ${releasedScript('postgres').replaceAll('"prices"', '"prices_2"')}`);
+      psql(await script('postgres', '--table', 'prices'));
+      for (const table of ['prices_1', 'prices_2']) {
+        await expect(client.query(`delete from ${table}`)).rejects.toThrow(NO_TOKEN);
+        await expect(client.query(`truncate ${table}`)).rejects.toThrow(NO_TOKEN);
+      }
+      await client.query("select leasehold.fence('prices', $1)", [7]);
+    });
+
+    it('keeps the owner and the privileges of the function', async () => {
+      const client = await connect();
+      await client.query(`create role "The Owner"; create role "The Shop";
+        alter function leasehold.fence owner to "The Owner";
+        revoke all on function leasehold.fence from public;
+        grant execute on function leasehold.fence to "The Shop" with grant option`);
+      const access = async (): Promise<unknown> => {
+        const query = "select proowner, proacl from pg_proc where proname = 'fence'";
+        return (await client.query(query)).rows;
+      };
+      const before = await access();
+      psql(await script('postgres'));
+      expect(await access()).toEqual(before);
+    });
+  });
+});

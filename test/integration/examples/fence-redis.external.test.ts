@@ -1,0 +1,94 @@
+import { Redis } from 'ioredis';
+import { expect, it, onTestFinished } from 'vitest';
+import { PeerServer, peerDirectory } from '../../../harness/databases/peer-server.ts';
+import { startRedis } from '../../../harness/databases/redis.ts';
+import { eventually } from '../../../harness/process/program.ts';
+import { freePort } from '../../../harness/process/ports.ts';
+import { needs, REDIS } from '../../support/conditions.ts';
+import { LARGE, pipe, script } from './fence-scripts.ts';
+
+/** Starts a Redis Cluster of two primaries on loopback, and returns their ports. */
+async function startRedisCluster(): Promise<number[]> {
+  const nodes: { port: number; busPort: number; redis: Redis }[] = [];
+  for (const slots of [
+    [0, 8191],
+    [8192, 16_383],
+  ]) {
+    const [port, busPort, directory] = [await freePort(), await freePort(), await peerDirectory()];
+    const server = await PeerServer.start(port, directory, 'redis-server', [
+      ...['--bind', '127.0.0.1', '--port', String(port), '--dir', directory, '--save', ''],
+      ...['--cluster-enabled', 'yes', '--cluster-port', String(busPort)],
+    ]);
+    onTestFinished(() => server[Symbol.asyncDispose]());
+    const redis = new Redis(port, '127.0.0.1', { maxRetriesPerRequest: null });
+    // The client retries until the server listens.
+    redis.on('error', () => undefined);
+    onTestFinished(() => {
+      redis.disconnect();
+    });
+    await redis.call('CLUSTER', 'ADDSLOTSRANGE', ...slots);
+    for (const node of nodes)
+      await redis.call('CLUSTER', 'MEET', '127.0.0.1', node.port, node.busPort);
+    nodes.push({ port, busPort, redis });
+  }
+  for (const { redis } of nodes) {
+    await eventually('the cluster to form', async () =>
+      (await redis.cluster('INFO')).includes('cluster_state:ok'),
+    );
+  }
+  return nodes.map(({ port }) => port);
+}
+
+needs(REDIS).describe('leasehold fence redis', () => {
+  it('runs no command with an old token', async () => {
+    const server = await startRedis();
+    onTestFinished(() => server[Symbol.asyncDispose]());
+    const redis = new Redis(server.port);
+    // It may be faster than the server, and then tries again.
+    redis.on('error', () => undefined);
+    onTestFinished(() => {
+      redis.disconnect();
+    });
+    const text = await script('redis');
+    await redis.function('LOAD', text);
+    await redis.function('LOAD', 'REPLACE', text);
+    const write = (token: string, ...command: string[]): Promise<unknown> =>
+      redis.fcall('leasehold_fence', 2, 'fence:prices', 'prices', token, ...command);
+
+    expect(await write('9007199254740992', 'SET', 'prices', '17')).toBe('OK');
+    // Too large for a double, which would not tell them apart.
+    expect(await write('9007199254740993', 'SET', 'prices', '18')).toBe('OK');
+    await expect(write('9007199254740992', 'SET', 'prices', '19')).rejects.toThrow(
+      'STALE fencing token 9007199254740992: 9007199254740993 has been used since (fence:prices)',
+    );
+    await expect(write('999', 'GET', 'prices')).rejects.toThrow(/^STALE/);
+    await expect(write('SET', 'prices', '19')).rejects.toThrow(/has to be a fencing token/);
+    expect(await write('9007199254740993', 'GET', 'prices')).toBe('18');
+    expect(await write(LARGE.current, 'SET', 'prices', '20')).toBe('OK');
+    for (const stale of [LARGE.stale, '9'.repeat(23)]) {
+      await expect(write(stale, 'SET', 'prices', '21')).rejects.toThrow(/^STALE/);
+    }
+    await redis.function('DELETE', 'leasehold');
+  });
+
+  it('runs the examples of --help on Redis Cluster', async () => {
+    const ports = await startRedisCluster();
+    const cli = (port: number, command: string): string =>
+      pipe('redis-cli', ['-c', '-h', '127.0.0.1', '-p', String(port)], command);
+    const help = await script('--help');
+    const [load = ''] = /redis-cli --cluster.*\\\n.*/.exec(help) ?? [];
+    const [call = ''] = /FCALL .*/.exec(help) ?? [];
+    expect([load, call]).not.toContain('');
+    const shell = `leasehold() { cat; }; ${load.replace('HOST:PORT', `127.0.0.1:${String(ports[0])}`)}`;
+    pipe('sh', ['-c', shell], await script('redis'));
+
+    for (const port of ports) {
+      expect(cli(port, 'FUNCTION LIST')).toContain('leasehold_fence');
+      expect(cli(port, call)).toMatch(/^OK$/m);
+    }
+    for (const port of ports) {
+      expect(cli(port, call.replace('81240', LARGE.current))).toMatch(/^OK$/m);
+      expect(cli(port, call.replace('81240', LARGE.stale))).toMatch(/^STALE/m);
+    }
+  });
+});

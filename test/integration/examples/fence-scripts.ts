@@ -1,0 +1,57 @@
+import { spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { expect } from 'vitest';
+import { Program } from '../../../harness/process/program.ts';
+
+/** Consecutive tokens at a 19-digit resourceVersion, as on GKE. A double cannot tell them apart. */
+export const LARGE = {
+  stale: '115579056352643713662976',
+  current: '115579056352643713662977',
+} as const;
+
+const outputs = new Map<string, string>();
+
+/** What `leasehold fence` prints. */
+export async function script(...words: readonly string[]): Promise<string> {
+  const key = JSON.stringify(words);
+  const cached = outputs.get(key);
+  if (cached !== undefined) return cached;
+  const { code, output, errors } = await Program.start(['fence', ...words], {}).finished;
+  expect({ code, errors }).toEqual({ code: 0, errors: '' });
+  outputs.set(key, output);
+  return output;
+}
+
+/**
+ * What the released commit b5bcb804 prints for `--table prices`, followed by what it prints for
+ * `--table account --lock 'account-{id}'`. Never edit these files.
+ */
+export function releasedScript(database: 'postgres' | 'mysql'): string {
+  return readFileSync(new URL(`released/fence-${database}.sql`, import.meta.url), 'utf8');
+}
+
+/** The statements by which scripts can be undone, as their comments have them. */
+export function removal(...texts: readonly string[]): string {
+  const pattern = /^--.*?((?:(?:DROP|CALL) [^;\n]+; ?)+)$/gm;
+  const found = texts.flatMap((text) => [...text.matchAll(pattern)]);
+  return [...new Set(found.map(([, statements = '']) => statements))].toReversed().join('\n');
+}
+
+/** Runs a command with this input and returns its output. Throws its stderr if it fails. */
+export function pipe(command: string, words: readonly string[], input: string): string {
+  const { status, stdout, stderr, error } = spawnSync(command, words, { input, encoding: 'utf8' });
+  if (status !== 0) throw error ?? new Error(stderr);
+  return stdout.trim();
+}
+
+/** The column and the statement for this database in docs/concepts.md. */
+export function columnRecipe(database: 'PostgreSQL' | 'MySQL'): {
+  definition: string;
+  update: string;
+} {
+  const page = readFileSync(new URL('../../../docs/concepts.md', import.meta.url), 'utf8');
+  const [, definition] = /^ALTER TABLE account ADD (.+);$/m.exec(page) ?? [];
+  const [, update] = new RegExp(`^-- ${database}.*\\n(UPDATE .+);$`, 'm').exec(page) ?? [];
+  if (!definition || !update) throw new Error(`docs/concepts.md has no recipe for ${database}`);
+  return { definition, update };
+}

@@ -1,0 +1,50 @@
+import { globSync } from 'node:fs';
+import { readdir } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { childrenOf, eventually, isAlive } from '../../../harness/process/program.ts';
+import { isEmbedded } from '../../../harness/cluster/shared.ts';
+import { onlyIf } from '../../support/conditions.ts';
+import { played, started } from './playing.ts';
+
+test('says which examples there are', async () => {
+  const pages = globSync('*/README.md', { cwd: join(import.meta.dirname, '../../../examples') });
+  const names = pages.map((page) => dirname(page)).toSorted();
+  expect(names).toContain('coupons');
+  for (const name of ['nothing', '../coupons', '']) {
+    const { program } = await started(name, onTestFinished);
+    const { code, output, errors } = await program.finished;
+    expect({ code, output }).toEqual({ code: 64, output: '' });
+    expect(errors).toBe(`npm run example -- NAME, which is one of: ${names.join(', ')}\n`);
+  }
+});
+
+for (const signal of ['SIGINT', 'SIGKILL'] as const) {
+  onlyIf(isEmbedded).test(`leaves nothing behind after ${signal}`, async () => {
+    const { program, directory } = await started('leader-service', onTestFinished);
+    await program.printed(/^ {2}ticket /m);
+    const pids = childrenOf(program.pid);
+    expect(pids.length).toBeGreaterThanOrEqual(4);
+    const { code } = await program.end(signal);
+    expect(code).toBe(signal === 'SIGINT' ? 130 : null);
+    await eventually('all processes to be gone', () => !pids.some(isAlive));
+    await eventually('all files to be gone', async () => (await readdir(directory)).length === 0);
+  });
+}
+
+// On another API server its Pods would be nobody's to run: test/e2e has a Service there.
+onlyIf(isEmbedded).test('the Service of a leader follows it', async () => {
+  const output = await played('leader-service', onTestFinished);
+  const tickets = [...output.matchAll(/^ {2}ticket (\d+)\.(\d+) from (tickets-\d)$/gm)];
+  expect(tickets.map(([, , number]) => number)).toEqual(['1', '2', '3', '1', '2', '3']);
+  const [first, later] = [tickets[0], tickets[3]];
+  expect(tickets.map(([, , , who]) => who)).toEqual([
+    ...[first?.[3], first?.[3], first?.[3]],
+    ...[later?.[3], later?.[3], later?.[3]],
+  ]);
+  expect(later?.[3]).not.toBe(first?.[3]);
+  expect(BigInt(later?.[1] ?? 0)).toBeGreaterThan(BigInt(first?.[1] ?? 0));
+  expect(output).toMatch(
+    new RegExp(`^${String(first?.[3])} answers with 503, another Pod leads$`, 'm'),
+  );
+});

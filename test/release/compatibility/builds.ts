@@ -1,0 +1,121 @@
+import { execFile } from 'node:child_process';
+import { copyFile, cp, mkdir, mkdtemp, rename, rm } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { DIST, buildIfChanged } from '../../support/built.ts';
+import { cacheRoot } from '../../../harness/cluster/binaries.ts';
+import { COMMITS, RELEASES, type Release } from './releases.ts';
+
+const run = promisify(execFile);
+
+const ROOT = join(import.meta.dirname, '../../..');
+
+/** The released commit beside which the tests run: each has its own project of vitest. */
+export const RELEASE = (process.env.LEASEHOLD_RELEASE ?? COMMITS[0]) as Release;
+
+/** Two versions of the package, each in a directory as `npm install` would leave it. */
+export const PACKAGES = {
+  released: directoryOf(RELEASE),
+  current: join(ROOT, 'node_modules/.cache/leasehold-current'),
+} as const;
+
+export type Version = keyof typeof PACKAGES;
+
+export const VERSIONS = ['released', 'current'] as const satisfies readonly Version[];
+/** One version and the other, in both orders. */
+export const BOTH_WAYS = [
+  ['released', 'current'],
+  ['current', 'released'],
+] as const;
+
+/** Its message says what is missing, and what to do. */
+export class ReleasedUnavailableError extends Error {}
+
+/** For vitest's `globalSetup`: builds the checkout, and once per machine the released commits. */
+export default async function setup(): Promise<void> {
+  // Each project has a copy of this module, but all have the same process.
+  if (process.env.LEASEHOLD_BUILT !== undefined) return;
+  process.env.LEASEHOLD_BUILT = PACKAGES.current;
+  await Promise.all([buildCurrent(), findReleased()]);
+}
+
+function directoryOf(commit: Release): string {
+  return join(cacheRoot(), `released-${commit}`);
+}
+
+async function buildCurrent(): Promise<void> {
+  const directory = PACKAGES.current;
+  await mkdir(directory, { recursive: true });
+  await copyFile(join(ROOT, 'package.json'), join(directory, 'package.json'));
+  await buildIfChanged();
+  await rm(join(directory, 'dist'), { recursive: true, force: true });
+  await cp(DIST, join(directory, 'dist'), { recursive: true });
+}
+
+/**
+ * Finds the released versions in the cache, else builds them there.
+ *
+ * @throws ReleasedUnavailableError
+ */
+export async function findReleased(): Promise<void> {
+  for (const commit of COMMITS) {
+    if (!existsSync(directoryOf(commit))) await buildReleased(commit);
+  }
+}
+
+/** The final name appears by rename alone, so an interrupted build leaves nothing that looks whole. */
+async function buildReleased(commit: Release): Promise<void> {
+  process.stderr.write(`building the released version ${commit} once, about half a minute\n`);
+  await mkdir(cacheRoot(), { recursive: true });
+  const final = directoryOf(commit);
+  const directory = await mkdtemp(`${final}-`);
+  try {
+    await extract(commit, directory);
+    await npm(directory, 'ci', '--prefer-offline');
+    await node(directory, ...RELEASES[commit].build);
+    await npm(directory, 'prune', '--omit=dev');
+    await rename(directory, final).catch((error: unknown) => {
+      // Another test run may have been faster.
+      if (!existsSync(final)) throw error;
+    });
+  } finally {
+    await rm(directory, { recursive: true, force: true });
+  }
+}
+
+async function extract(commit: Release, directory: string): Promise<void> {
+  const archive = join(directory, 'archive.tar');
+  try {
+    await run('git', ['archive', '--output', archive, commit], { cwd: ROOT });
+  } catch (cause) {
+    throw new ReleasedUnavailableError(
+      `this clone does not have commit ${commit}. Run \`git fetch --unshallow\`, or clone ` +
+        'the project with its whole history.',
+      { cause },
+    );
+  }
+  await run('tar', ['-xf', archive, '-C', directory]);
+  await rm(archive);
+}
+
+async function npm(cwd: string, ...words: readonly string[]): Promise<void> {
+  try {
+    await run('npm', [...words, '--ignore-scripts'], { cwd, shell: process.platform === 'win32' });
+  } catch (error) {
+    const { stderr = '' } = error as { stderr?: string };
+    throw new ReleasedUnavailableError(
+      `its dependencies cannot be installed (npm ${words.join(' ')}):\n${stderr.slice(-2_000)}`,
+      { cause: error },
+    );
+  }
+}
+
+async function node(cwd: string, ...words: readonly string[]): Promise<void> {
+  try {
+    await run(process.execPath, words, { cwd });
+  } catch (error) {
+    const { stdout = '', stderr = '' } = error as { stdout?: string; stderr?: string };
+    throw new Error(`${cwd} does not compile:\n${stdout}${stderr}`, { cause: error });
+  }
+}

@@ -1,0 +1,118 @@
+import { globSync, readFileSync } from 'node:fs';
+import { cp } from 'node:fs/promises';
+import { basename, join } from 'node:path';
+import { beforeAll, describe, expect, it } from 'vitest';
+import { useDirectory } from '../../support/directory.ts';
+import { chart, findHelm, template } from '../../../harness/helm/helm.ts';
+import { byName, type Manifest } from '../../../harness/helm/manifests.ts';
+import type { Schema } from '../../cluster/chart/schema.ts';
+import { PACKAGES } from './builds.ts';
+
+const LEAST = ['minimum', 'minLength', 'minItems'];
+const MOST = ['maximum', 'maxLength', 'maxItems'];
+/** What says the same in both, or nothing in the later one. */
+const SAME = ['pattern', 'uniqueItems'];
+/** Patterns that match all that an earlier one does. */
+const WIDER: Readonly<Record<string, string>> = {
+  '^[0-9]+(ms|s|m|h)$': '^([0-9]+h)?([0-9]+m)?([0-9]+s)?([0-9]+ms)?$',
+};
+
+function schemaOf(project: string): Schema {
+  const text = readFileSync(join(project, 'charts/leasehold/values.schema.json'), 'utf8');
+  const schema = JSON.parse(text) as Schema;
+  return JSON.parse(text, (_, part: unknown) => whole(part, schema.definitions ?? {})) as Schema;
+}
+
+/** A part of a schema together with what it refers to. */
+function whole(part: unknown, definitions: Readonly<Record<string, Schema>>): unknown {
+  if (typeof part !== 'object' || part === null || Array.isArray(part)) return part;
+  const { $ref, allOf = [], else: otherwise, ...own } = part as Schema;
+  const named = $ref === undefined ? undefined : definitions[$ref.replace('#/definitions/', '')];
+  const parts = [named, ...allOf, otherwise].map((one) => whole(one, definitions));
+  return Object.assign({}, ...parts, own) as Schema;
+}
+
+/** Says which values the first takes and the second might refuse. */
+function refused(before: Schema, now: Schema | boolean | undefined, at = 'values'): string[] {
+  if (now === true) return [];
+  if (!now) return [`${at} is unknown`];
+  const found: string[] = [];
+  const types = (schema: Schema): readonly string[] => [schema.type ?? []].flat();
+  const gone = types(before).filter((type) => !types(now).includes(type));
+  if (types(now).length > 0 && gone.length > 0) found.push(`${at} is no ${gone.join()} any more`);
+  const unknown = (before.enum ?? []).filter((one) => now.enum && !now.enum.includes(one));
+  if (unknown.length > 0) found.push(`${at} cannot be ${unknown.join()} any more`);
+  const limit = (schema: Schema, name: string, none: number): number =>
+    Number(schema[name] ?? none);
+  for (const name of [...LEAST, ...MOST, ...SAME]) {
+    const isTighter = LEAST.includes(name)
+      ? limit(now, name, -Infinity) > limit(before, name, -Infinity)
+      : MOST.includes(name)
+        ? limit(now, name, Infinity) < limit(before, name, Infinity)
+        : ![undefined, before[name], WIDER[String(before[name])]].includes(now[name]);
+    if (isTighter) found.push(`${at} has the ${name} ${String(now[name])}`);
+  }
+  const needed = (now.required ?? []).filter((name) => !before.required?.includes(name));
+  // Elsewhere values.yaml has a default.
+  if (needed.length > 0 && at.includes('[]')) found.push(`${at} needs ${needed.join()}`);
+  for (const [name, value] of Object.entries(before.properties ?? {})) {
+    if (value === false) continue;
+    const next = now.properties?.[name] ?? now.additionalProperties ?? true;
+    found.push(...refused(value, next, `${at}.${name}`));
+  }
+  if (before.items) found.push(...refused(before.items, now.items ?? true, `${at}[]`));
+  return found;
+}
+
+describe('what is installed', () => {
+  const root = join(import.meta.dirname, '../../..');
+  /** The files with which the release tested its own chart. */
+  const files = globSync(join(PACKAGES.released, 'test/chart/*.yaml'));
+  const values: [string, string[]][] = [
+    ['no values', []],
+    ...files.map((file): [string, string[]] => [basename(file), ['-f', file]]),
+  ];
+  /** As `helm upgrade --reuse-values` has it: new templates, without the defaults of new values. */
+  const reused = useDirectory();
+
+  beforeAll(async () => {
+    expect(files).not.toEqual([]);
+    await findHelm();
+    await cp(join(root, chart), reused(), { recursive: true });
+    await cp(join(PACKAGES.released, chart, 'values.yaml'), reused('values.yaml'));
+  }, 900_000);
+
+  async function rendered(path: string, options: readonly string[]): Promise<Manifest[]> {
+    // Elsewhere names of cluster-wide objects end with the namespace: see test/cluster/chart/upgrade.test.ts.
+    return byName(await template('leasehold', path, ['-n', 'leasehold', ...options]));
+  }
+
+  it.each(values)('keeps names, labels and selectors with %s', async (_, options) => {
+    const now = (await rendered(chart, options)).map(identity);
+    const before = await rendered(join(PACKAGES.released, chart), options);
+    const lasting = before.filter(({ metadata }) => !metadata.annotations?.['helm.sh/hook']);
+    expect(lasting.length).toBeGreaterThan(10);
+    for (const manifest of lasting) expect(now).toContainEqual(identity(manifest));
+  });
+
+  it.each(values)('is the same after --reuse-values with %s', async (_, options) => {
+    expect(await rendered(reused(), options)).toEqual(await rendered(chart, options));
+  });
+});
+
+/** What no upgrade may change. */
+function identity({ kind, metadata, spec }: Manifest): unknown {
+  const { name, namespace, labels } = metadata;
+  const {
+    'helm.sh/chart': _chart,
+    'app.kubernetes.io/version': _version,
+    ...lasting
+  } = labels ?? {};
+  const { selector } = (spec ?? {}) as { readonly selector?: unknown };
+  return { kind, name, namespace, labels: lasting, selector };
+}
+
+it('takes all values that the released chart takes', () => {
+  const now = schemaOf(join(import.meta.dirname, '../../..'));
+  expect(refused(schemaOf(PACKAGES.released), now)).toEqual([]);
+});

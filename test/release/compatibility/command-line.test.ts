@@ -1,0 +1,55 @@
+import { expect, it } from 'vitest';
+import { Program } from '../../../harness/process/program.ts';
+import { PACKAGES, VERSIONS, type Version } from './builds.ts';
+
+/** What `--help` promises of one command. */
+interface Manual {
+  readonly options: readonly string[];
+  readonly exitCodes: readonly string[];
+}
+
+async function helpOf(version: Version, ...command: readonly string[]): Promise<string> {
+  const words = [`${PACKAGES[version]}/dist/cli/main.js`, ...command, '--help'];
+  const { output } = await Program.spawn(process.execPath, words, { COLUMNS: '500' }).finished;
+  return output;
+}
+
+/** Such as `-o, --output <format>`, and one more for each choice that an option has. */
+function manualOf(help: string): Manual {
+  const options = [
+    ...help.matchAll(/^ {2}(-\S+(?: --\S+)?(?: [<[]\S+)?)(?: {2,}|\n)((?:.*\n {6,})*.*)/gm),
+  ].flatMap(([, option = '', text = '']) => {
+    const [, choices = ''] = /\(choices:([^)]*)\)/.exec(text.replace(/\s+/g, ' ')) ?? [];
+    const chosen = [...choices.matchAll(/"([^"]+)"/g)].map(([, one = '']) => `${option} ${one}`);
+    return [option, ...chosen];
+  });
+  const [, codes = ''] = help.split('\nExit code: ');
+  const exitCodes = [...codes.matchAll(/^ {2}(\d\S*) /gm)].map(([, code = '']) => code);
+  return { options, exitCodes };
+}
+
+async function manualsOf(version: Version): Promise<Record<string, Manual>> {
+  const help = await helpOf(version);
+  const manuals: Record<string, Manual> = { leasehold: manualOf(help) };
+  const [, list = ''] = help.split('\nCommands:\n');
+  for (const [, command = ''] of list.matchAll(/^ {2}([a-z]+) /gm)) {
+    manuals[command] = manualOf(await helpOf(version, command));
+  }
+  return manuals;
+}
+
+it('has each command, option, choice and exit code that the released one has', async () => {
+  const [released, current] = await Promise.all(VERSIONS.map(manualsOf));
+  expect(Object.keys(released ?? {}).length).toBeGreaterThan(10);
+  const missing = Object.entries(released ?? {}).flatMap(([command, { options, exitCodes }]) => {
+    const now = current?.[command];
+    if (!now) return [`the command ${command}`];
+    return [
+      ...options.filter((one) => !now.options.includes(one)).map((one) => `${command} ${one}`),
+      ...exitCodes
+        .filter((one) => !now.exitCodes.includes(one))
+        .map((one) => `${command}: the exit code ${one}`),
+    ];
+  });
+  expect(missing).toEqual([]);
+});

@@ -1,0 +1,108 @@
+import { setImmediate } from 'node:timers/promises';
+import type { Election, Held, Leasehold, Semaphore } from '../../../src/index.ts';
+import { monotonic, type Company, type HistoryWriter } from '../../cluster/chaos/history.ts';
+
+/** The counter that all add to. */
+export const COUNTER = 'orders';
+const ROUNDS = 3;
+/** Whoever is still waiting by then waits for ever, and says for what. */
+const PATIENCE = { timeout: '4m' } as const;
+const PRINTERS = 3;
+
+/** The client itself, or lock servers. */
+export type Locks = Pick<Leasehold, 'lock' | 'readWriteLock' | 'semaphore'>;
+
+type Hold = Pick<Held, 'fence' | 'valid' | 'validFor'>;
+
+interface Place {
+  readonly client: Leasehold;
+  readonly locks: Locks;
+}
+
+/** What processes of both versions compete for, each kind of use a few times, all at the same time. */
+export class Contention {
+  readonly #client: Leasehold;
+  readonly #locks: Locks;
+  readonly #election: Election;
+  readonly #history: HistoryWriter;
+  #visits = 0;
+
+  constructor({ client, locks }: Place, election: Election, history: HistoryWriter) {
+    this.#client = client;
+    this.#locks = locks;
+    this.#election = election;
+    this.#history = history;
+  }
+
+  /** Resolves when all of it has succeeded. */
+  async run(): Promise<void> {
+    const locks = this.#locks;
+    const books = locks.readWriteLock('books');
+    const printers = locks.semaphore('printers', { permits: PRINTERS });
+    await Promise.all([
+      rounds(() => locks.lock('stock').run((held) => this.#visit('stock', held), PATIENCE)),
+      rounds(() =>
+        books.read.run((held) => this.#visit('books', held, { mode: 'shared' }), PATIENCE),
+      ),
+      rounds(() => books.write.run((held) => this.#visit('books', held), PATIENCE)),
+      rounds((round) => this.#print(printers, 1 + (round % 2))),
+      // The rest is always in Leases.
+      ...(locks === this.#client
+        ? [() => this.#transfer(), () => this.#lead(), () => this.#add()]
+        : []
+      ).map(rounds),
+    ]);
+  }
+
+  async #print(printers: Semaphore, permits: number): Promise<void> {
+    await using held = await printers.acquire({ permits, ...PATIENCE });
+    await this.#visit('printers', held, { mode: 'permit', weight: permits, limit: PRINTERS });
+  }
+
+  /** Of two locks, one of which others take alone. */
+  async #transfer(): Promise<void> {
+    await this.#client.lockAll(['stock', 'ledger']).run(async (held) => {
+      const { valid, validFor, fences } = held;
+      await Promise.all([
+        this.#visit('stock', { valid, validFor, fence: fences.stock }),
+        this.#visit('ledger', { valid, validFor, fence: fences.ledger }),
+      ]);
+    }, PATIENCE);
+  }
+
+  async #lead(): Promise<void> {
+    const signal = AbortSignal.timeout(240_000);
+    const term = await this.#election.acquire({ signal });
+    await this.#visit('election', term);
+    await term.resign();
+  }
+
+  async #add(): Promise<void> {
+    this.#history.write({ type: 'add', at: monotonic() });
+    const sum = await this.#client.counter(COUNTER).add(1, PATIENCE);
+    this.#history.write({ type: 'added', at: monotonic(), sum });
+  }
+
+  async #visit(lock: string, { fence, valid, validFor }: Hold, beside?: Company): Promise<void> {
+    if (!valid) return;
+    this.#visits += 1;
+    const call = this.#visits;
+    const at = monotonic();
+    const claim = { fence: String(fence), until: at + validFor, beside };
+    this.#history.write({ type: 'held', at, call, lock, ...claim });
+    await setImmediate();
+    this.#history.write({ type: 'release', at: monotonic(), call });
+  }
+}
+
+/** A process that stalls on a busy machine loses what it holds, and begins that round again. */
+async function rounds(use: (round: number) => Promise<unknown>): Promise<void> {
+  for (let round = 0; round < ROUNDS; round += 1) {
+    try {
+      await use(round);
+    } catch (error) {
+      if ((error as { code?: string }).code !== 'LOST') throw error;
+      round -= 1;
+    }
+  }
+}

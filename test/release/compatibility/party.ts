@@ -1,0 +1,173 @@
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect } from 'vitest';
+import { judge, type Checker } from '../../cluster/chaos/checker.ts';
+import { merged, type RecordedProcess } from '../../cluster/chaos/merge.ts';
+import { Program, eventually, type Finished } from '../../../harness/process/program.ts';
+import { Worker } from '../../../harness/process/worker.ts';
+import { DAILY_CRON } from '../../support/daily.ts';
+import type { ApplicationSettings, Work } from './application.ts';
+import { PACKAGES, type Version } from './builds.ts';
+
+const APPLICATION = join(import.meta.dirname, 'application.ts');
+
+/** A running process that uses one version of the library. */
+export class Application {
+  readonly name: string;
+  readonly #worker: Worker;
+
+  constructor(version: Version, settings: Omit<ApplicationSettings, 'library' | 'cron'>) {
+    this.name = settings.identity;
+    const library = join(PACKAGES[version], 'dist/index.js');
+    const environment = { APPLICATION: JSON.stringify({ library, cron: DAILY_CRON, ...settings }) };
+    this.#worker = new Worker(APPLICATION, [], { ...process.env, ...environment });
+  }
+
+  asks<Kind extends keyof Work>(
+    work: Kind,
+    ...input: Parameters<Work[Kind]>
+  ): Promise<Awaited<ReturnType<Work[Kind]>>> {
+    return this.#worker.call(work, input);
+  }
+
+  signal(signal: 'SIGSTOP' | 'SIGCONT'): void {
+    process.kill(this.#worker.pid, signal);
+  }
+
+  kill(): Promise<void> {
+    return this.#worker.kill();
+  }
+}
+
+/** Lets all of them compete for the same, and resolves when each has succeeded. */
+export async function contend(...crew: readonly Application[]): Promise<void> {
+  await Promise.all(crew.map((one) => one.asks('contend')));
+}
+
+/** The default, which outlasts any test. A process with this TTL also has long terms in elections. */
+const LONG_TTL_SECONDS = 300;
+/** For a process that a test kills. It survives a stall of ten seconds. */
+export const SHORT_TTL_SECONDS = 30;
+
+/** The name of all lock servers here. */
+const LOCK_SERVERS = 'orders';
+
+/** An API server of one version, and processes of both on it. */
+export class Party implements AsyncDisposable {
+  readonly directory: string;
+  readonly kubeconfig: string;
+  readonly #applications: Application[] = [];
+  readonly #histories: RecordedProcess[] = [];
+  readonly #lockServers: Program[] = [];
+  #server: Program | undefined;
+
+  private constructor(directory: string) {
+    this.directory = directory;
+    this.kubeconfig = join(directory, 'kubeconfig');
+  }
+
+  static async begin(server: Version): Promise<Party> {
+    const party = new Party(await mkdtemp(join(tmpdir(), 'leasehold-party-')));
+    await party.serve(server);
+    return party;
+  }
+
+  /** Goes on with what the server before it has stored. */
+  async serve(version: Version): Promise<void> {
+    await this.#server?.end();
+    const state = join(this.directory, 'state.json');
+    this.#server = this.start(version, 'dev', '--state', state, '--kubeconfig', this.kubeconfig);
+    await this.#server.printed(/is ready/);
+  }
+
+  async join(
+    version: Version,
+    identity: string,
+    ttlSeconds = LONG_TTL_SECONDS,
+    how: Pick<ApplicationSettings, 'lockServers' | 'restAfter'> = {},
+  ): Promise<Application> {
+    // Those that came before may have had the same name.
+    const process = `${identity}.${String(this.#histories.length)}`;
+    const history = join(this.directory, `${process}.jsonl`);
+    this.#histories.push({ process, history });
+    const hasLongTerms = ttlSeconds >= LONG_TTL_SECONDS;
+    const settings = { kubeconfig: this.kubeconfig, history, hasLongTerms, ...how };
+    const application = new Application(version, { ...settings, identity, ttlSeconds });
+    this.#applications.push(application);
+    await application.asks('begin');
+    return application;
+  }
+
+  /** An application whose locks are on the lock servers. */
+  joinServed(
+    version: Version,
+    identity: string,
+    ttlSeconds = LONG_TTL_SECONDS,
+  ): Promise<Application> {
+    return this.join(version, identity, ttlSeconds, { lockServers: LOCK_SERVERS });
+  }
+
+  /** Starts one of the lock servers, and resolves when it serves. */
+  async serveLocks(version: Version, ...options: readonly string[]): Promise<Program> {
+    const ports = ['--port', '0', '--http-port', '0', '--advertise', '127.0.0.1'];
+    const server = this.start(version, 'server', LOCK_SERVERS, ...ports, ...options);
+    this.#lockServers.push(server);
+    await eventually('the lock server', () => /serves orders/.test(server.errors));
+    return server;
+  }
+
+  /** The command line of one version. */
+  start(version: Version, ...words: readonly string[]): Program {
+    const main = join(PACKAGES[version], 'dist/cli/main.js');
+    return Program.spawn(process.execPath, [main, ...words], { KUBECONFIG: this.kubeconfig });
+  }
+
+  run(version: Version, ...words: readonly string[]): Promise<Finished> {
+    return this.start(version, ...words).finished;
+  }
+
+  /** Judges what all of them have done while they competed. */
+  async expectSound(): Promise<Checker> {
+    const slots = this.#histories.map((one) => [one]);
+    const { checker, violations } = await judge({ faults: [], storms: [], ttl: 0 }, slots);
+    expect(violations).toEqual([]);
+    return checker;
+  }
+
+  /** Checks that each of them has counted what it added, and that each tick of their job was run once. */
+  async expectCountedOnce(counter: number): Promise<void> {
+    let begun = 0;
+    const sums: number[] = [];
+    const runs: (readonly [tick: string, fence: bigint])[] = [];
+    for await (const { line } of merged(this.#histories.map((one) => [one]))) {
+      if (line.type === 'add') begun += 1;
+      if (line.type === 'added') sums.push(line.sum);
+      if (line.type === 'run') runs.push([line.tick, BigInt(line.fence)]);
+    }
+    expect(new Set(sums).size).toBe(sums.length);
+    // Those that have died may have added what they were not told of.
+    expect(counter).toBeGreaterThanOrEqual(Math.max(...sums));
+    expect(counter).toBeLessThanOrEqual(begun);
+    expect(runs.length).toBeGreaterThan(0);
+    runs.sort(([a], [b]) => (a < b ? -1 : 1));
+    for (const [index, [tick, fence]] of runs.slice(1).entries()) {
+      expect(tick).not.toBe(runs[index]?.[0]);
+      expect(fence).toBeGreaterThan(runs[index]?.[1] ?? 0n);
+    }
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all(this.#applications.map((application) => application.kill()));
+    await Promise.all(this.#lockServers.map((server) => server.killAll()));
+    await this.#server?.end();
+    await rm(this.directory, { recursive: true });
+  }
+}
+
+/** For `JSON.parse`. Times and latencies differ from one moment to the next, and messages are for people. */
+export function withoutTimes(name: string, value: unknown): unknown {
+  if (['message', 'remedy'].includes(name)) return typeof value;
+  if (typeof value === 'number' && /[Ss]econds$/.test(name)) return 'a duration';
+  return typeof value === 'string' && /^\d{4}-\d\d-\d\dT/.test(value) ? 'a time' : value;
+}

@@ -1,0 +1,133 @@
+import { beforeAll, describe, expect, it } from 'vitest';
+import { eventually } from '../../../harness/process/program.ts';
+import { VERSIONS, type Version } from './builds.ts';
+import { Party, withoutTimes, type Application } from './party.ts';
+
+type Document = Readonly<Record<string, unknown>>;
+
+let party: Party;
+let older: Application;
+
+/** Something of each kind, of which each version has written some. */
+beforeAll(async () => {
+  party = await Party.begin('released');
+  const all = await Promise.all(VERSIONS.map((version) => party.join(version, version)));
+  for (const one of all) {
+    await one.asks('lock', `lock-${one.name}`);
+    await one.asks('read', 'book');
+    await one.asks('permits', 'desks', 1, 3);
+    await one.asks('lead', `election-${one.name}`, 'http://here');
+    await one.asks('join', 'crew');
+    await one.asks('runDaily', `job-${one.name}`);
+    await one.asks('add', 'counter', 20);
+    await one.asks('countDown', 'latch', 3);
+  }
+  for (const [one, other] of [all, all.toReversed()]) {
+    if (!one || !other) continue;
+    // Until the end of the test.
+    one.asks('lock', `lock-${other.name}`).catch(() => undefined);
+    await one.asks('waits', `lock-${other.name}`);
+  }
+  [older] = all as [Application];
+  return () => party[Symbol.asyncDispose]();
+});
+
+async function json(version: Version, ...words: readonly string[]): Promise<Document> {
+  const { code, output, errors } = await party.run(version, ...words, '-o', 'json');
+  expect({ version, words, code, errors }).toMatchObject({ code: 0 });
+  return JSON.parse(output, withoutTimes) as Document;
+}
+
+describe('the released and the current command line read the same of', () => {
+  it.for([
+    ['ls --kind all'],
+    ['ls --kind lock -A'],
+    ['describe lock-released'],
+    ['describe lock-current'],
+    ['describe desks'],
+    ['describe election-current'],
+    ['describe job-current'],
+    ['describe counter'],
+  ])('%s', async ([words = '']) => {
+    const released = await json('released', ...words.split(' '));
+    // There may be more than that.
+    expect(await json('current', ...words.split(' '))).toMatchObject(released);
+  });
+
+  it('doctor', async () => {
+    const [released, current] = await Promise.all(
+      VERSIONS.map(async (version) => (await json(version, 'doctor')).findings as Document[]),
+    );
+    for (const finding of released ?? []) {
+      // Both have waited for long, which the current version takes for a deadlock.
+      if (finding.check === 'stuck' && current?.some(({ check }) => check === 'deadlock')) continue;
+      expect(current).toContainEqual(expect.objectContaining({ check: finding.check }));
+    }
+  });
+
+  it('watch', async () => {
+    const watching = VERSIONS.map((version) => party.start(version, 'watch', '-o', 'json'));
+    const isTold = /"type":"acquired".*"name":"seen"/;
+    await eventually('both to tell of a lock', async () => {
+      await older.asks('tryLock', 'seen');
+      await older.asks('release', 'seen');
+      return watching.every(({ output }) => isTold.test(output));
+    });
+    const [released, current] = watching.map(({ output }) => {
+      const line = output.split('\n').find((text) => isTold.test(text)) ?? '';
+      return Object.keys(JSON.parse(line) as object);
+    });
+    expect(current).toEqual(expect.arrayContaining(released ?? []));
+    for (const { child } of watching) child.kill('SIGTERM');
+    await Promise.all(watching.map(({ finished }) => finished));
+  });
+});
+
+it('repairs by the same commands, and tells the same fields of it', async () => {
+  for (const command of [
+    (version: Version) => `release --ask lock-${version}`,
+    (version: Version) => `resize desks --permits ${version === 'released' ? '4' : '5'}`,
+    (version: Version) => `resign election-${version} --timeout 10m`,
+  ]) {
+    // One after the other: both change what the other one has read.
+    const released = await json('released', ...command('released').split(' '), '--yes');
+    const current = await json('current', ...command('current').split(' '), '--yes');
+    expect(Object.keys(current)).toEqual(expect.arrayContaining(Object.keys(released)));
+    expect(current.result).toEqual(released.result);
+  }
+});
+
+it('the operator has all metrics and labels of the released one', async () => {
+  const [released, current] = [await metricsOf('released'), await metricsOf('current')];
+  expect(released.length).toBeGreaterThan(20);
+  expect(released.filter((metric) => !current.includes(metric))).toEqual([]);
+});
+
+/** The type of each metric, and each of its labels. */
+async function metricsOf(version: Version): Promise<string[]> {
+  const operator = party.start(version, 'operator', '--port', '0');
+  const [, port = ''] = await operator.printed(/"port":(\d+)/);
+  const text = await eventually('the operator to have seen all there is', async () => {
+    await older.asks('tryLock', 'seen');
+    await older.asks('release', 'seen');
+    const answer = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
+    const isComplete = /^leasehold_sessions\{state="live"\} [1-9]/m.test(answer);
+    const isHeard = answer.includes('leasehold_lock_hold_seconds_count{');
+    return isComplete && isHeard ? answer : undefined;
+  });
+  await operator.end();
+  const types = [...text.matchAll(/^# TYPE (leasehold_.*)$/gm)].map(([, type = '']) => type);
+  const samples = [...text.matchAll(/^(leasehold_\w+)\{(.*)\} /gm)].flatMap(
+    ([, name = '', labels = '']) =>
+      [...labels.matchAll(/(\w+)="(?:\\.|[^"])*"/g)].map(([, label = '']) => `${name} by ${label}`),
+  );
+  return [...new Set([...types, ...samples])];
+}
+
+it('leasehold dev goes on with the state that the released one has kept', async () => {
+  await party.serve('current');
+  const one = await party.join('current', 'later');
+  expect(await one.asks('count', 'counter')).toBe(40);
+  expect(await one.asks('countDown', 'latch', 3)).toBe(0);
+  expect(await one.asks('runDaily', 'job-released')).toBe(false);
+});

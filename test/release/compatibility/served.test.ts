@@ -1,0 +1,116 @@
+import { beforeAll, describe, expect, it } from 'vitest';
+import { childrenOf, type Program } from '../../../harness/process/program.ts';
+import { BOTH_WAYS, VERSIONS, type Version } from './builds.ts';
+import { Party, SHORT_TTL_SECONDS, contend, withoutTimes, type Application } from './party.ts';
+import { itSharesLocks } from './shared-locks.ts';
+
+/** For tests in which a process dies. The clients' TTL is three times the servers'. */
+const SHORT_TTL = ['--ttl', '10s'];
+
+describe.for(VERSIONS)('on a %s lock server', (server) => {
+  let party: Party;
+  let clients: Readonly<Record<Version, Application>>;
+
+  beforeAll(async () => {
+    party = await Party.begin('current');
+    await party.serveLocks(server, '--ttl', '300s');
+    const [released, current] = await Promise.all([
+      party.joinServed('released', 'older'),
+      party.joinServed('current', 'younger'),
+    ]);
+    clients = { released, current };
+    return () => party[Symbol.asyncDispose]();
+  });
+
+  describe.for(BOTH_WAYS)(
+    'a process of the %s version, and then one of the %s',
+    ([first, second]) => {
+      const named = (name: string): string => `${name} of ${first}`;
+      let a: Application;
+      let b: Application;
+
+      beforeAll(() => {
+        [a, b] = [clients[first], clients[second]];
+      });
+
+      itSharesLocks(() => [a, b], named);
+    },
+  );
+
+  it.for([['ls'], ['describe shown'], ['describe shared'], ['release shown --ask --yes']])(
+    'both command lines tell the same: %s',
+    async ([command = '']) => {
+      await clients.released.asks('lock', 'shown');
+      await clients.current.asks('permits', 'shared', 2, 3);
+      const words = [...command.split(' '), '--server', 'orders', '-o', 'json'];
+      const [released, current] = await Promise.all(
+        VERSIONS.map(async (version) => {
+          const { code, output, errors } = await party.run(version, ...words);
+          expect({ version, code, errors }).toMatchObject({ code: 0 });
+          return JSON.parse(output, withoutTimes) as unknown;
+        }),
+      );
+      expect(current).toMatchObject(released as object);
+      await clients.released.asks('release', 'shown');
+      await clients.current.asks('release', 'shared');
+    },
+  );
+});
+
+it.concurrent.for(BOTH_WAYS)(
+  'a %s lock server passes the lock of a dead client to a %s one',
+  async ([server, other]) => {
+    await using party = await Party.begin('current');
+    await party.serveLocks(server, ...SHORT_TTL);
+    const [dies, waits] = await Promise.all([
+      party.joinServed(server, 'dies', SHORT_TTL_SECONDS),
+      party.joinServed(other, 'waits'),
+    ]);
+    const fence = await dies.asks('lock', 'left');
+    const next = waits.asks('lock', 'left');
+    await waits.asks('waits', 'left');
+    await dies.kill();
+    expect(await next).toBeGreaterThan(fence);
+  },
+);
+
+it('a rolling update of lock servers and their clients, and the way back', async () => {
+  await using party = await Party.begin('current');
+  const x = await party.serveLocks('released', ...SHORT_TTL);
+  const y = await party.serveLocks('released', ...SHORT_TTL);
+  let [a, b] = await Promise.all([
+    party.joinServed('released', 'a-released', SHORT_TTL_SECONDS),
+    party.joinServed('released', 'b-released', SHORT_TTL_SECONDS),
+  ]);
+  /** Its locks go to the others while all clients want them. */
+  const replace = async (old: Program, version: Version): Promise<Program> => {
+    const [next] = await Promise.all([party.serveLocks(version, ...SHORT_TTL), contend(a, b)]);
+    old.child.kill('SIGTERM');
+    await contend(a, b);
+    expect(await old.finished).toMatchObject({ code: 0 });
+    return next;
+  };
+  const fence = await a.asks('lock', 'till');
+  const newX = await replace(x, 'current');
+
+  // One client ends in order, and one dies.
+  const waiting = b.asks('lock', 'till');
+  await Promise.all([contend(b), a.asks('close')]);
+  expect(await waiting).toBeGreaterThan(fence);
+  a = await party.joinServed('current', 'a-current', SHORT_TTL_SECONDS);
+  expect(await a.asks('tryLock', 'till')).toBe(false);
+  const next = a.asks('lock', 'till');
+  await b.kill();
+  b = await party.joinServed('current', 'b-current', SHORT_TTL_SECONDS);
+  await Promise.all([next, contend(a, b)]);
+
+  // On the way back one server crashes. The others learn from the clients who holds what.
+  const newY = await replace(y, 'current');
+  await replace(newX, 'released');
+  const c = await party.joinServed('released', 'c-released', SHORT_TTL_SECONDS);
+  await c.asks('lock', 'kept');
+  for (const pid of [newY.pid, ...childrenOf(newY.pid)]) process.kill(pid, 'SIGKILL');
+  await contend(a, b, c);
+  expect(await a.asks('tryLock', 'kept')).toBe(false);
+  expect((await party.expectSound()).tally.handoffs).toBeGreaterThan(0);
+}, 300_000);

@@ -1,0 +1,155 @@
+import { hostname } from 'node:os';
+import { join } from 'node:path';
+import { beforeAll, expect, it } from 'vitest';
+import { eventually, Program } from '../../../harness/process/program.ts';
+import { BOTH_WAYS, PACKAGES, VERSIONS, type Version } from './builds.ts';
+import { Party } from './party.ts';
+
+/** Their values differ between two runs, or are written for people. Only their types are compared. */
+const VARIABLE =
+  /^(fence|heldFor|waited|message|process|session|since|serverTime|.*Seconds|leasehold-(fence|held-for|waited))$/;
+
+interface Exchange {
+  readonly request: string;
+  readonly status: number;
+  readonly headers: unknown;
+  readonly body: unknown;
+}
+
+interface OpenApi {
+  readonly paths: Readonly<Record<string, object>>;
+}
+
+let party: Party;
+const urls: Record<Version, string> = { released: '', current: '' };
+
+beforeAll(async () => {
+  party = await Party.begin('current');
+  const sidecars = VERSIONS.map((version) => {
+    const options = ['--port', '0', '--ttl', '300s'];
+    return [version, party.start(version, 'sidecar', ...options)] as const;
+  });
+  await party.serveLocks('current', '--ttl', '300s');
+  for (const [version, sidecar] of sidecars) [urls[version]] = await sidecar.said(/http:\S+(?=\s)/);
+  return async () => {
+    await Promise.all(sidecars.map(([, sidecar]) => sidecar.end('SIGKILL')));
+    await party[Symbol.asyncDispose]();
+  };
+});
+
+function send(version: Version, request: string, init: RequestInit = {}): Promise<Response> {
+  const [method = '', path = ''] = request.split(' ');
+  return fetch(urls[version] + path, { method, ...init });
+}
+
+function comparable(json: string): unknown {
+  return JSON.parse(json, (name, value: unknown) => (VARIABLE.test(name) ? typeof value : value));
+}
+
+async function exchange(version: Version, request: string, init?: RequestInit): Promise<Exchange> {
+  const response = await send(version, request, init);
+  const headers = [...response.headers].filter(([name]) => /^(leasehold-|content-type)/.test(name));
+  const text = await response.text();
+  const isJson = response.headers.get('content-type')?.includes('json');
+  return {
+    request,
+    status: response.status,
+    headers: comparable(JSON.stringify(Object.fromEntries(headers))),
+    body: isJson ? comparable(text) : text.replace(/^\d+/, 'a fence').replace(/:.*/s, ''),
+  };
+}
+
+/** Requests with the status that the manual of the release promises. They leave no lock behind. */
+function script(locks: string): readonly (readonly [number, string, RequestInit?])[] {
+  const lock = `${locks}/a%2Fb`;
+  // A sidecar does not accept the id of a released lock again.
+  const id = (name: string): string => name + locks.replaceAll('/', '-');
+  const [one, two, reader, clerk] = [id('one'), id('two'), id('reader'), id('clerk')];
+  const text = { headers: { Accept: 'text/plain' } };
+  const json = {
+    headers: { 'Content-Type': 'application/json' },
+    body: JSON.stringify({ id: one, hold: '5m', metadata: { ticket: '4711' } }),
+  };
+  return [
+    [200, `POST ${lock}`, json],
+    [200, `POST ${lock}?id=${one}&hold=5m`],
+    [200, `PUT ${lock}/${one}?hold=5m`, text],
+    [200, `GET ${lock}/${one}`],
+    [200, `GET ${lock}`],
+    [423, `POST ${lock}?id=${two}&wait=0`],
+    [423, `POST ${lock}?id=${two}&wait=0`, text],
+    [409, `POST ${locks}/other?id=${one}`],
+    [200, `DELETE ${lock}/${one}`],
+    [200, `DELETE ${lock}/${one}`],
+    [410, `PUT ${lock}/${one}`],
+    [200, `POST ${locks}/book?id=${reader}&mode=read`],
+    [200, `DELETE ${locks}/book/${reader}`],
+    [200, `POST ${locks}/desks?id=${clerk}&permits=4`],
+    [200, `DELETE ${locks}/desks/${clerk}`],
+    [400, `POST ${lock}?id=${two}&wait=soon`],
+    [405, `PATCH ${lock}`],
+    [404, 'GET /nothing'],
+    [200, 'GET /healthz'],
+  ];
+}
+
+it.for(['/locks', '/servers/orders/locks'])('responds as the release does at %s', async (locks) => {
+  const exchanges: Record<Version, Exchange[]> = { released: [], current: [] };
+  for (const version of VERSIONS) {
+    for (const [status, request, init] of script(locks)) {
+      const one = await exchange(version, request, init);
+      expect(one, version).toMatchObject({ request, status });
+      exchanges[version].push(one);
+    }
+  }
+  // There may be more fields and headers.
+  expect(exchanges.current).toMatchObject(exchanges.released);
+});
+
+it('describes every route and method of the release', async () => {
+  const [released = [], current] = await Promise.all(
+    VERSIONS.map(async (version) => {
+      const { paths } = (await (await send(version, 'GET /openapi.json')).json()) as OpenApi;
+      return Object.entries(paths).flatMap(([path, operations]) =>
+        Object.keys(operations).map((method) => `${method} ${path}`),
+      );
+    }),
+  );
+  expect(released.length).toBeGreaterThan(5);
+  expect(current).toEqual(expect.arrayContaining(released));
+});
+
+it('reports a leader and a follower as the release does', async () => {
+  const roles: Exchange[][] = [];
+  for (const [leader, follower] of BOTH_WAYS) {
+    const request = `GET /leader/led-by-${leader}`;
+    const untilStatus = (version: Version, status: number): Promise<Exchange> =>
+      eventually(`${String(status)} from the ${version} sidecar`, async () => {
+        const one = await exchange(version, request);
+        // Until it has read the Lease, a sidecar names no leader.
+        const isKnown = JSON.stringify(one.body).includes(hostname());
+        return one.status === status && isKnown ? one : undefined;
+      });
+    roles.push([await untilStatus(leader, 200), await untilStatus(follower, 503)]);
+  }
+  const fieldsOf = (one: Exchange | undefined): string[] => Object.keys(one?.body as object);
+  const [[releasedLeader, currentFollower] = [], [currentLeader, releasedFollower] = []] = roles;
+  expect(fieldsOf(currentLeader)).toEqual(expect.arrayContaining(fieldsOf(releasedLeader)));
+  expect(fieldsOf(currentFollower)).toEqual(expect.arrayContaining(fieldsOf(releasedFollower)));
+});
+
+it.for(BOTH_WAYS)(
+  'the %s bash client holds a lock through the %s sidecar, and excludes the other sidecar',
+  async ([client, sidecar]) => {
+    const root = client === 'released' ? PACKAGES.released : join(import.meta.dirname, '../../..');
+    const run = `source "$0"; leasehold_run shared sh -c 'echo "$LEASEHOLD_FENCE"; read _'`;
+    const words = ['-c', run, join(root, 'clients/bash/leasehold.sh')];
+    const holder = Program.spawn('bash', words, { LEASEHOLD_URL: urls[sidecar] });
+    const [, fence = ''] = await holder.printed(/^(\d+)\n/);
+    expect((await send(client, 'POST /locks/shared?id=early&wait=0')).status).toBe(423);
+    expect(await holder.goOn()).toMatchObject({ code: 0 });
+    const next = await send(client, 'POST /locks/shared?id=next&wait=5m');
+    expect(BigInt(next.headers.get('Leasehold-Fence') ?? 0)).toBeGreaterThan(BigInt(fence));
+    await send(client, 'DELETE /locks/shared/next');
+  },
+);

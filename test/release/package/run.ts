@@ -1,0 +1,192 @@
+/**
+ * `npm run package-check`: packs and installs the package as users do, and runs programs with it. The tests run
+ * the sources.
+ */
+import { spawnSync } from 'node:child_process';
+import {
+  copyFileSync,
+  globSync,
+  mkdirSync,
+  mkdtempDisposableSync,
+  readFileSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { homedir, tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { eventually, Program } from '../../../harness/process/program.ts';
+
+const ROOT = join(import.meta.dirname, '../../..');
+const PROGRAMS = join(import.meta.dirname, 'programs');
+const MOST_BYTES = 15_000_000;
+const PROGRAMS_TO_RUN = ['lock.ts', 'testing.ts', 'redlock.ts', 'on-redlock.ts'];
+const NODE10 = ['--moduleResolution', 'node10', '--ignoreDeprecations', '6.0'];
+
+using directory = mkdtempDisposableSync(join(tmpdir(), 'leasehold-package-'));
+const project = folder('project');
+const environment = {
+  HOME: folder('home'),
+  KUBECONFIG: join(directory.path, 'kubeconfig'),
+  npm_config_cache: process.env.npm_config_cache ?? join(homedir(), '.npm'),
+};
+
+step('lint and install the tarball');
+run(ROOT, 'npm', 'pack', '--pack-destination', directory.path);
+const [tarball = ''] = globSync(join(directory.path, '*.tgz'));
+run(ROOT, 'npx', 'publint', 'run', '--strict', tarball);
+run(ROOT, 'npx', 'attw', tarball);
+install(project, '--strict-allow-scripts', tarball);
+const installed = globSync('node_modules/{[!@.]*,@*/*}', { cwd: project });
+if (installed.length !== 1) throw new Error(`more than one package: ${installed.join(', ')}`);
+const bytes = globSync('node_modules/**', { cwd: project, withFileTypes: true })
+  .filter((one) => one.isFile())
+  .reduce((sum, { parentPath, name }) => sum + statSync(join(parentPath, name)).size, 0);
+if (bytes > MOST_BYTES) throw new Error(`${String(bytes)} bytes installed`);
+// jsep is bundled into a package that leasehold bundles.
+for (const file of ['LICENSES.txt', 'sbom.cyclonedx.json']) {
+  const text = readFileSync(join(project, 'node_modules/leasehold/dist', file), 'utf8');
+  if (!text.includes('@jsep-plugin/regex')) throw new Error(`${file} lacks the plugins of jsep`);
+}
+
+step('start leasehold dev');
+const leasehold = join(project, 'node_modules/.bin/leasehold');
+const words = ['dev', '--kubeconfig', environment.KUBECONFIG];
+const server = Program.spawn(leasehold, words, environment);
+try {
+  await server.printed(/is ready/);
+
+  step('compile and run a CommonJS program');
+  const commonjs = folder('project/commonjs');
+  compile(commonjs, PROGRAMS_TO_RUN, '--module', 'commonjs', ...NODE10);
+  run(commonjs, 'node', 'lock.js');
+  run(commonjs, 'node', 'testing.js');
+  run(commonjs, 'node', 'redlock.js');
+
+  step('compile and run an ES module');
+  const modules = folder('project/modules');
+  writeFileSync(join(modules, 'package.json'), '{ "type": "module" }');
+  compile(modules, PROGRAMS_TO_RUN, '--module', 'nodenext');
+  run(modules, 'node', 'lock.js');
+  run(modules, 'node', 'testing.js');
+  run(modules, 'node', 'redlock.js');
+
+  step('test in jsdom, with Jest and Vitest');
+  const jsdom = folder('jsdom');
+  install(jsdom, tarball, 'jest@30', 'jest-environment-jsdom@30', 'vitest@4');
+  compile(jsdom, ['jsdom.test.ts'], '--module', 'commonjs', ...NODE10);
+  run(jsdom, 'npx', 'jest', '--env', 'jsdom', 'jsdom.test.js');
+  run(jsdom, 'npx', 'vitest', 'run', '--globals', '--environment', 'jsdom', 'jsdom.test.ts');
+
+  step('start an application of each Nest twice');
+  await runNest('nest-11', '11', '--module', 'commonjs', ...NODE10);
+  await runNest('nest-12', '12', '--module', 'nodenext');
+
+  step('run the commands');
+  run(project, 'npx', 'leasehold', 'exec', 'package', '--', 'true');
+  run(project, 'npx', 'leasehold', 'run', '--', 'node', 'commonjs/lock.js');
+  await startOperator();
+
+  step('bundle a program, and run it without node_modules');
+  const bundled = folder('bundled');
+  const rolldown = join(ROOT, 'node_modules/.bin/rolldown');
+  run(modules, rolldown, 'testing.js', '--platform', 'node', '--file', join(bundled, 'main.mjs'));
+  run(bundled, 'node', 'main.mjs');
+
+  step('install by git URL');
+  const fromGit = folder('from-git');
+  install(fromGit, `git+file://${ROOT}`);
+  copyFileSync(join(commonjs, 'lock.js'), join(fromGit, 'lock.js'));
+  run(fromGit, 'node', 'lock.js');
+} finally {
+  await server.end();
+}
+console.log('the package works');
+
+function step(what: string): void {
+  console.log(`package: ${what}`);
+}
+
+function folder(name: string): string {
+  const path = join(directory.path, name);
+  mkdirSync(path);
+  return path;
+}
+
+/** @throws Error with all that the command has printed */
+function run(cwd: string, command: string, ...words: readonly string[]): void {
+  const env = { ...process.env, ...environment };
+  const { status, error, stdout, stderr } = spawnSync(command, words, {
+    ...{ cwd, env, encoding: 'utf8', timeout: 300_000 },
+  });
+  if (status === 0) return;
+  const reason = error?.message ?? `exit code ${String(status)}`;
+  throw new Error(`${command} ${words.join(' ')}: ${reason}\n${stdout}${stderr}`);
+}
+
+function install(cwd: string, ...sources: readonly string[]): void {
+  run(cwd, 'npm', 'init', '--yes');
+  run(cwd, 'npm', 'install', ...sources);
+}
+
+/** With the declarations of the package checked as well. */
+function compile(cwd: string, programs: readonly string[], ...options: readonly string[]): void {
+  for (const name of programs) copyFileSync(join(PROGRAMS, name), join(cwd, name));
+  const types = ['--types', 'node', '--typeRoots', join(ROOT, 'node_modules/@types')];
+  const tsc = join(ROOT, 'node_modules/.bin/tsc');
+  run(cwd, tsc, ...programs, '--target', 'es2022', '--strict', ...types, ...options);
+}
+
+async function startOperator(): Promise<void> {
+  const operator = Program.spawn(leasehold, ['operator', '--port', '0'], environment);
+  await operator.printed(/"event":"started"/);
+  await operator.end();
+}
+
+/** Two processes share a job and a lock, and release all when they end. */
+async function runNest(name: string, major: string, ...options: string[]): Promise<void> {
+  const cwd = folder(name);
+  const nest = ['common', 'core', 'platform-express'].map((one) => `@nestjs/${one}@${major}`);
+  install(cwd, tarball, ...nest, 'reflect-metadata', 'rxjs');
+  const isModule = options.includes('nodenext');
+  if (isModule) run(cwd, 'npm', 'pkg', 'set', 'type=module');
+  const decorators = ['--experimentalDecorators', '--emitDecoratorMetadata', '--skipLibCheck'];
+  compile(cwd, ['nestjs.ts'], ...decorators, ...options, '--lib', 'es2024,esnext.disposable');
+  const program = join(cwd, 'nestjs.js');
+  const [first, second] = [
+    Program.spawn('node', [program], environment),
+    Program.spawn('node', [program], environment),
+  ];
+  try {
+    const payments = [await startToPay(first), await startToPay(second)];
+    await second.printed(/waiting for invoice-7/);
+    await eventually('three runs of the job', () => ticksOf(first, second).length >= 3);
+
+    // Nest answers the request that it has, which keeps its lock for so long.
+    first.child.kill('SIGTERM');
+    await first.printed(/shutting down/);
+    if (second.output.includes('paying 7')) throw new Error('two processes have the lock');
+    first.write('finish');
+    await first.finished;
+    await second.printed(/paying 7/);
+    second.write('finish');
+    const answers = await Promise.all(payments.map(({ answer }) => answer));
+    if (answers.some((text) => text !== 'default: paid 7')) throw new Error(answers.join());
+    await second.end();
+  } finally {
+    for (const { child } of [first, second]) child.kill('SIGKILL');
+  }
+  const ticks = ticksOf(first, second);
+  if (new Set(ticks).size < ticks.length) throw new Error(`a tick ran twice: ${ticks.join(', ')}`);
+}
+
+/** Asks for the payment of an invoice, which waits until the test writes to the program. */
+async function startToPay(program: Program): Promise<{ readonly answer: Promise<string> }> {
+  const [, url = ''] = await program.printed(/listening on (.+)/);
+  const answer = fetch(`${url}/pay/7`).then((response) => response.text());
+  await program.printed(/(paying |waiting for invoice-)7/);
+  return { answer };
+}
+
+function ticksOf(...programs: readonly Program[]): readonly string[] {
+  return programs.flatMap(({ output }) => output.match(/(?<=^tick ).+/gm) ?? []);
+}

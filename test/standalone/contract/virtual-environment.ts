@@ -1,0 +1,141 @@
+import { onTestFinished } from 'vitest';
+import { firstAbort } from '../../../src/util/abort.ts';
+import { pause } from '../../../src/util/clock.ts';
+import { isLeaseholdError } from '../../../src/util/errors.ts';
+import type { Leasehold } from '../../../src/index.ts';
+import { TestCluster, type TestProcess } from '../../../src/testing/index.ts';
+import type { Environment, Fault, Program, ProgramOptions } from './guarantees.ts';
+
+export const LOCK = 'invoices';
+export const SERVICE = 'orders';
+/** The margin is 3 s with the default TTL. */
+const STOP_MS = 2_800;
+/** How long a stall lasts beyond the validity of the hold. */
+const OVERSHOOT_MS = 50;
+
+/** What the work knows of its hold. */
+export interface Protection {
+  readonly fence: bigint | undefined;
+  readonly signal: AbortSignal;
+  readonly validFor: number;
+}
+
+export type Work = (protection: Protection) => Promise<void>;
+
+/** One way to work under the lock. */
+export type EntryPoint = (
+  leasehold: Leasehold,
+  /** The clock of a program that runs beside the process, and is not paused with it. */
+  outside: Leasehold['clock'],
+) => Promise<{
+  /** Rejects with `LOST`, or with an error that has it as its cause, if the lock was lost. */
+  readonly run: (work: Work) => Promise<unknown>;
+  /** What happens on SIGTERM; by default the client closes. */
+  readonly shutDown?: () => Promise<void>;
+}>;
+
+/** Runs an entry point on a {@link TestCluster}, in virtual time. */
+export class VirtualEnvironment implements Environment {
+  readonly #cluster = new TestCluster();
+  readonly #clock = this.#cluster.process('clock').leasehold.clock;
+  readonly #entryPoint: EntryPoint;
+  readonly #working = new Set<TestProcess>();
+  #count = 0;
+
+  private constructor(entryPoint: EntryPoint) {
+    this.#entryPoint = entryPoint;
+  }
+
+  static async create(entryPoint: EntryPoint, { hasServer = false } = {}): Promise<Environment> {
+    const environment = new VirtualEnvironment(entryPoint);
+    const cluster = environment.#cluster;
+    onTestFinished(() => cluster[Symbol.asyncDispose]());
+    if (hasServer) cluster.server(SERVICE);
+    await cluster.advance('3s');
+    return environment;
+  }
+
+  async start({ ignoresAbort = false }: ProgramOptions = {}): Promise<Program> {
+    this.#count += 1;
+    const process = this.#cluster.process(`program${String(this.#count)}`);
+    const { leasehold } = process;
+    const { run, shutDown = () => leasehold.close() } = await this.#entryPoint(
+      leasehold,
+      this.#clock,
+    );
+    const started = Promise.withResolvers<Awaited<Program['started']>>();
+    const protection = Promise.withResolvers<Protection>();
+    const finished = new AbortController();
+    const running = run(async (held) => {
+      started.resolve({ fence: held.fence, overlaps: this.#working.size > 0 });
+      protection.resolve(held);
+      this.#working.add(process);
+      await firstAbort(held.signal, finished.signal);
+      if (!finished.signal.aborted) await pause(this.#clock, ignoresAbort ? Infinity : STOP_MS);
+      this.#working.delete(process);
+    });
+    await this.#cluster.advance('3s');
+    return {
+      started: started.promise,
+      outcome: running.then(
+        () => 'done',
+        (error: unknown) => (isLoss(error) ? 'lost' : 'failed'),
+      ),
+      finish: () => finished.abort(),
+      inject: async (fault) => this.#inject(fault, process, await protection.promise, shutDown),
+    };
+  }
+
+  until<T>(promise: Promise<T>): Promise<T> {
+    return this.#cluster.settled(promise);
+  }
+
+  async #inject(
+    fault: Fault,
+    process: TestProcess,
+    held: Protection,
+    shutDown: () => Promise<void>,
+  ): Promise<void> {
+    switch (fault) {
+      case 'a stall':
+        process.pause();
+        while (held.validFor > OVERSHOOT_MS) await this.#cluster.advance(OVERSHOOT_MS);
+        await this.#cluster.advance(2 * OVERSHOOT_MS);
+        process.resume();
+        break;
+      case 'a network outage':
+      case 'a network outage and a shutdown':
+        process.disconnect();
+        await this.until(firstAbort(held.signal));
+        process.reconnect();
+        if (fault !== 'a network outage') void shutDown();
+        break;
+      case 'a forced Pod deletion':
+        this.#deleteSessions(process);
+        break;
+      case 'a shutdown':
+        void shutDown();
+        break;
+      case 'a crash':
+        process.crash();
+        this.#working.delete(process);
+    }
+  }
+
+  #deleteSessions({ events }: TestProcess): void {
+    const { handler } = this.#cluster;
+    for (const event of events) {
+      if (event.type !== 'session-started') continue;
+      handler.handle({
+        method: 'DELETE',
+        url: `/apis/coordination.k8s.io/v1/namespaces/default/leases/${event.session}`,
+        headers: { authorization: `Bearer ${handler.tokens.ofUser('admin')}` },
+        body: '',
+      });
+    }
+  }
+}
+
+function isLoss(error: unknown): boolean {
+  return isLeaseholdError(error, 'LOST') || (error instanceof Error && isLoss(error.cause));
+}

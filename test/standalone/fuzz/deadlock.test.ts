@@ -1,0 +1,102 @@
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import {
+  WaitGraph,
+  cycleText,
+  type ContendedLock,
+  type Cycle,
+  type HeldUp,
+} from '../../../src/protocol/deadlock.ts';
+import { parseEntry, type Entry } from '../../../src/protocol/entry.ts';
+import { forAll } from './budget.ts';
+
+const LOCKS = 4;
+const ATTEMPTS = 8;
+const SESSIONS = 3;
+
+/** Attempt ids belong to a session; which lock one is in, and how often, is up to who wrote the records. */
+const idOf = (attempt: number): string => `0${String(attempt % SESSIONS)}-${String(attempt + 1)}`;
+
+const entry: fc.Arbitrary<Entry> = fc
+  .tuple(
+    fc.nat({ max: ATTEMPTS - 1 }),
+    fc.constantFrom(
+      'mode=exclusive',
+      'mode=shared',
+      'mode=permit weight=1 of=2',
+      'mode=permit weight=2 of=2',
+      'mode=later',
+    ),
+    fc.constantFrom(1, 1, 1, 1, 2),
+  )
+  .map(([attempt, how, version]) => {
+    const session = `s${String(attempt % SESSIONS)}`;
+    const text = `v=${String(version)} session=${session} uid=u ttl=15 ${how}`;
+    const parsed = parseEntry(idOf(attempt), text);
+    if (!parsed) throw new Error(text);
+    return parsed;
+  });
+
+const locks: fc.Arbitrary<readonly ContendedLock[]> = fc
+  .array(
+    fc.record({
+      holders: fc.array(entry, { maxLength: 3 }),
+      queue: fc.array(entry, { maxLength: 4 }),
+      resized: fc.option(fc.record({ limit: fc.nat({ max: 3 }), stated: fc.constant(2) }), {
+        nil: undefined,
+        freq: 1,
+      }),
+    }),
+    { maxLength: LOCKS },
+  )
+  .map((all) =>
+    all.map((one, index) => ({
+      ...one,
+      namespace: 'ns',
+      lease: `lock-${String(index)}`,
+      name: `Lock ${String(index)}`,
+    })),
+  );
+
+const wait: fc.Arbitrary<HeldUp> = fc.record({
+  number: fc.integer({ min: 1, max: 3 }),
+  kind: fc.constantFrom('inside', 'awaited', 'yields', 'process'),
+  session: fc.nat({ max: SESSIONS - 1 }).map((session) => `s${String(session)}`),
+  namespace: fc.constant('ns'),
+  lock: fc.nat({ max: LOCKS }).map((lock) => `lock-${String(lock)}`),
+  behind: fc.nat({ max: ATTEMPTS }).map(idOf),
+  keeps: fc.array(fc.nat({ max: ATTEMPTS }).map(idOf), { minLength: 1, maxLength: 3 }),
+});
+
+function expectCircle(cycle: Cycle): void {
+  expect(new Set(cycle.map((member) => member.wait)).size).toBe(cycle.length);
+  for (const [index, { wait: one, holds, waitsFor }] of cycle.entries()) {
+    expect(`${one.namespace}/${one.lock}`).toBe(`${waitsFor.namespace}/${waitsFor.lease}`);
+    // What it waits for is held by the next one, which keeps it meanwhile.
+    expect(cycle[(index + 1) % cycle.length]?.holds).toBe(waitsFor);
+    expect(holds.holders.some(({ id }) => one.keeps.includes(id))).toBe(true);
+    const everybody = [...waitsFor.holders, ...waitsFor.queue];
+    expect(everybody.some(({ id }) => id === one.behind)).toBe(true);
+  }
+}
+
+it('a deadlock is a circle, whatever the records say, and no two of them have a wait in common', async () => {
+  let found = 0;
+  await forAll(3_000, [locks, fc.array(wait, { maxLength: 8 })], (all, waits) => {
+    const graph = new WaitGraph(all, waits);
+    const inCircles = waits.filter((one) => {
+      const cycle = graph.cycleThrough(one);
+      if (!cycle) return false;
+      expect(cycle[0].wait).toBe(one);
+      expectCircle(cycle);
+      return true;
+    });
+    const told = [...graph.cycles()];
+    for (const cycle of told) expect(cycleText(cycle)).toContain('waits for');
+    const members = told.flatMap((cycle) => cycle.map((member) => member.wait));
+    expect(new Set(members).size).toBe(members.length);
+    expect(told.length > 0).toBe(inCircles.length > 0);
+    found += told.length;
+  });
+  expect(found).toBeGreaterThan(100);
+});

@@ -1,0 +1,110 @@
+import { seeded } from '../../../harness/util/random.ts';
+import { describe, expect, it } from 'vitest';
+import { isLeaseholdError } from '../../../src/util/errors.ts';
+import { parseRecord } from '../../../src/protocol/record.ts';
+import { leaseApi } from '../../../src/kube/lease/lease-api.ts';
+import { Operator } from '../../../src/operator/operator.ts';
+import { giveUpTerm, reclaim } from '../../../src/supervisor/reclaim.ts';
+import { DirectRequests } from '../../../src/testing/virtual/direct-requests.ts';
+import { Host } from '../../../src/testing/virtual/host.ts';
+import { OperatorWorld } from '../unit/operator-world.ts';
+import { forAll, expectNoCrash } from './budget.ts';
+import { GarbledRequests, fates, type Fate } from './garbled-requests.ts';
+
+const PHASE_MS = 30_000;
+/** A watch that was told a version of the future is silent, and found out after this. */
+const SILENCE_MS = 100_000;
+const MOST_REQUESTS_A_SECOND = 60;
+
+/** A cluster, and somebody in it whose answers are garbled. */
+function garbledWorld(user: string, choices: Fate[]) {
+  const world = new OperatorWorld();
+  const host = new Host(world.time);
+  const token = world.handler.tokens.ofUser(user, ['system:masters']);
+  const direct = new DirectRequests(world.handler, host, token);
+  return { world, host, requests: new GarbledRequests(direct, choices) };
+}
+
+describe('who acts for others, and reads what is garbled,', () => {
+  expectNoCrash();
+
+  it('as the operator: goes on, and does its work once that is over', () =>
+    forAll(15, [fates], async (choices) => {
+      const { world, host, requests } = garbledWorld('operator', choices);
+      const { time } = world;
+      const operator = new Operator({
+        requests,
+        clock: host,
+        random: seeded(1),
+        report: () => undefined,
+        namespaces: undefined,
+        stuckAfter: 20,
+        leaderLabel: true,
+      });
+      const stopping = new AbortController();
+      const watching = operator.watch(stopping.signal);
+      const leading = operator.lead(stopping.signal);
+
+      const [first, second, third] = await Promise.all(['a', 'b', 'c'].map((it) => world.pod(it)));
+      if (!first || !second || !third) throw new Error('no Pods');
+      await first.leasehold.lock('lock').acquire();
+      const waiting = second.leasehold.lock('lock').acquire();
+      await time.advance(3_000);
+      await world.die(first);
+      await time.advance(PHASE_MS);
+      expect(requests.sent / (PHASE_MS / 1_000)).toBeLessThan(MOST_REQUESTS_A_SECOND);
+      await time.settled(waiting);
+      requests.isGarbling = false;
+      await time.advance(SILENCE_MS);
+
+      const next3 = third.leasehold.lock('lock').acquire();
+      await time.advance(1_000);
+      await world.die(second);
+      const crashedAt = time.now;
+      await time.settled(next3);
+      // The ttl is 15 s.
+      expect(time.now - crashedAt).toBeLessThan(5_000);
+      stopping.abort();
+      requests.close();
+      await time.settled(Promise.all([watching, leading]));
+    }));
+
+  it('as the supervisor: says what it could not do, in time', () =>
+    forAll(40, [fates], async (choices) => {
+      const { world, host, requests } = garbledWorld('supervisor', choices);
+      const { time } = world;
+      const [dead, other] = [world.process('dead', ''), world.process('other', '')];
+      await dead.leasehold.lock('lock').acquire();
+      const waiting = other.leasehold.lock('lock').acquire();
+      const term = await dead.leasehold.election('election').acquire();
+      await time.advance(2_000);
+      world.crash(dead);
+
+      const lease = world.lease('lock');
+      const [holder] = lease ? parseRecord(lease).holders : [];
+      if (!holder) throw new Error('nobody holds');
+      const session = { name: holder.session, uid: holder.sessionUid, ttl: 15 };
+      const acquireTime = world.lease('election')?.spec?.acquireTime ?? '';
+      const late = new AbortController();
+      host.schedule(5_000, () => late.abort());
+      const workshop = { api: leaseApi(requests, 'default', 2_000), clock: host };
+      const results = await time.settled(
+        Promise.allSettled([
+          reclaim(
+            workshop,
+            { ...session, attempts: [{ id: holder.id, lock: 'lock' }] },
+            late.signal,
+          ),
+          giveUpTerm(
+            workshop,
+            { election: 'election', identity: term.identity, acquireTime },
+            late.signal,
+          ),
+        ]),
+      );
+      for (const one of results) {
+        if (one.status === 'rejected' && !isLeaseholdError(one.reason)) throw one.reason;
+      }
+      await time.settled(waiting);
+    }));
+});

@@ -1,0 +1,128 @@
+import fc from 'fast-check';
+import { readAnswer } from '../../../src/kube/transport/response.ts';
+import { asLease } from '../../../src/kube/lease/lease-shape.ts';
+import { LineSplitter } from '../../../src/kube/transport/line-splitter.ts';
+import type { Outcome } from '../../../src/kube/outcome.ts';
+import type { KubeRequest, Requests } from '../../../src/kube/transport/transport.ts';
+import type { WatchStream } from '../../../src/kube/informer/watch-stream.ts';
+import { mangle, mangling, parsed, type Mangling } from './mangling.ts';
+
+/** What becomes of an answer, or a line of a watch; undefined leaves it as it is. */
+export type Fate = { readonly mangling: Mangling; readonly status: number } | undefined;
+
+/** Those of one answer after another, again and again. */
+export const fates: fc.Arbitrary<Fate[]> = fc.array(
+  fc.option(
+    fc.record({ mangling, status: fc.constantFrom(0, 0, 0, 200, 201, 204, 301, 304, 500, 502) }),
+    { nil: undefined, freq: 2 },
+  ),
+  { minLength: 1, maxLength: 40 },
+);
+
+/**
+ * Requests that are done, and whose answers are garbled. What still passes for a Lease as it should be
+ * arrives as it was: nobody could tell.
+ */
+export class GarbledRequests implements Requests {
+  readonly #requests: Requests;
+  readonly #fates: readonly Fate[];
+  #answers = 0;
+  isGarbling = true;
+  /** So many were sent, watches included. */
+  sent = 0;
+
+  constructor(requests: Requests, fates: readonly Fate[]) {
+    this.#requests = requests;
+    this.#fates = fates;
+  }
+
+  async request<T>(request: KubeRequest): Promise<Outcome<T>> {
+    this.sent += 1;
+    const outcome = await this.#requests.request<T>(request);
+    const choice = this.#choose();
+    if (!choice || outcome.kind === 'unknown') return outcome;
+    const { status, bytes } = written(outcome);
+    const garbled = mangle(bytes, choice.mangling);
+    if (outcome.kind === 'done' && choice.status === 0 && isCredible(garbled)) return outcome;
+    // A refusal of what was done would be believed, as it has to be: so none is made up.
+    const kept = outcome.kind === 'refused' || choice.status === 0;
+    return readAnswer<T>(kept ? status : choice.status, {}, garbled);
+  }
+
+  async openWatch(...given: Parameters<Requests['openWatch']>): Promise<Outcome<WatchStream>> {
+    this.sent += 1;
+    const outcome = await this.#requests.openWatch(...given);
+    if (outcome.kind !== 'done') return outcome;
+    return { ...outcome, body: this.#garbled(outcome.body) };
+  }
+
+  close(): void {
+    this.#requests.close();
+  }
+
+  #choose(): Fate {
+    if (!this.isGarbling) return undefined;
+    this.#answers += 1;
+    return this.#fates[this.#answers % this.#fates.length];
+  }
+
+  #garbled(stream: WatchStream): WatchStream {
+    const splitter = new LineSplitter();
+    return {
+      read: (onBytes, onEnd) => {
+        stream.read((bytes) => {
+          for (const line of splitter.push(bytes)) {
+            const choice = this.#choose();
+            const sent = choice ? this.#line(line, choice.mangling) : line;
+            // In two pieces, cut wherever that happens to be.
+            const cut = sent.length % 97;
+            if (cut > 0) onBytes(sent.subarray(0, cut));
+            onBytes(Buffer.concat([sent.subarray(cut), Buffer.from('\n')]));
+          }
+        }, onEnd);
+      },
+      pause: () => stream.pause(),
+      resume: () => stream.resume(),
+      close: () => stream.close(),
+    };
+  }
+
+  #line(line: Buffer, mangling: Mangling): Buffer {
+    const garbled = mangle(line, mangling);
+    return isCredibleEvent(garbled) ? line : garbled;
+  }
+}
+
+function written(outcome: Exclude<Outcome<unknown>, { kind: 'unknown' }>): {
+  status: number;
+  bytes: Buffer;
+} {
+  if (outcome.kind === 'done') return { status: 200, bytes: json(outcome.body) };
+  const { status, reason, message, causes } = outcome;
+  const body = { kind: 'Status', status: 'Failure', code: status, reason, message };
+  return { status, bytes: json({ ...body, details: { causes } }) };
+}
+
+function json(value: unknown): Buffer {
+  return Buffer.from(JSON.stringify(value));
+}
+
+function isCredible(bytes: Buffer): boolean {
+  return isLease(parsed(bytes));
+}
+
+/** An event that tells of a Lease, or of none, in the way of an API server. */
+function isCredibleEvent(bytes: Buffer): boolean {
+  const event = parsed(bytes) as { type?: unknown; object?: unknown } | null | undefined;
+  if (event?.type === 'BOOKMARK') return bytes.includes('k8s.io/initial-events-end');
+  return isLease(event?.object);
+}
+
+function isLease(value: unknown): boolean {
+  try {
+    asLease(value);
+    return true;
+  } catch {
+    return false;
+  }
+}

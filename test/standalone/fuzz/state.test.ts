@@ -1,0 +1,141 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { barrierKind, type BarrierOperation, type Joined } from '../../../src/primitives/state/barrier-kind.ts';
+import { isLeaseholdError } from '../../../src/util/errors.ts';
+import type { Lease } from '../../../src/protocol/lease.ts';
+import { leaseName } from '../../../src/protocol/lease-name.ts';
+import { describeState, parseState } from '../../../src/protocol/state.ts';
+import { COUNTER, type CounterOperation } from '../../../src/primitives/state/counter.ts';
+import { latchKind, type LatchOperation } from '../../../src/primitives/state/latch.ts';
+import {
+  changedStateLease,
+  newStateLease,
+  readingOf,
+  type Reading,
+  type StateKind,
+} from '../../../src/primitives/state/state-lease.ts';
+import { forAll } from './budget.ts';
+import { mangle, mangling } from './mangling.ts';
+
+/** Of one kind: it, as one of several programs states it, and what is done to it. */
+interface Case<State, Operation, Result> {
+  readonly kinds: readonly StateKind<State, Operation, Result>[];
+  readonly operation: fc.Arbitrary<Operation>;
+}
+
+const whole = fc.oneof(fc.integer({ min: -3, max: 3 }), fc.maxSafeInteger());
+const counter: Case<number, CounterOperation, unknown> = {
+  kinds: [COUNTER],
+  operation: fc.oneof(
+    fc.record({ do: fc.constant('add' as const), n: whole }),
+    fc.record({ do: fc.constant('set' as const), expected: whole, value: whole }),
+  ),
+};
+const latch = {
+  kinds: [3, 3, 2].map((count) => latchKind('latch', count)),
+  operation: fc.oneof<fc.Arbitrary<LatchOperation>[]>(
+    fc.record({ do: fc.constant('down' as const), n: fc.integer({ min: 1, max: 4 }) }),
+    fc.constant({ do: 'reset' as const }),
+  ),
+};
+const idOf = (attempt: number): string => `0a-${String(attempt)}`;
+const id = fc.integer({ min: 1, max: 200 }).map(idOf);
+/** All that arrive are seen to live. */
+const living = new Set(Array.from({ length: 201 }, (_, attempt) => idOf(attempt)));
+const joined = { id, era: id, generation: fc.integer({ min: 1, max: 3 }) };
+const barrier = {
+  kinds: [3, 3, 2].map((parties) => barrierKind('barrier', parties)),
+  operation: fc.oneof<fc.Arbitrary<BarrierOperation>[]>(
+    fc.record({ do: fc.constant('arrive' as const), id }).map((one) => ({
+      ...one,
+      text: 'v=1 session=s',
+      living,
+    })),
+    fc.record({ do: fc.constant('break' as const), ...joined }),
+    fc.record({ do: fc.constant('reset' as const), era: id }),
+  ),
+};
+
+/** What an operation comes to, be it an error. Of a barrier only what is waited for counts. */
+function outcomeOf(apply: () => { readonly result: unknown }): unknown {
+  try {
+    const { result } = apply();
+    if (typeof result !== 'object') return result;
+    const { era, generation } = result as Joined;
+    return { era, generation };
+  } catch (error) {
+    expect(isLeaseholdError(error)).toBe(true);
+    return String(error);
+  }
+}
+
+describe.each([
+  ['a counter', counter],
+  ['a latch', latch],
+  ['a barrier', barrier],
+] as [string, Case<unknown, unknown, unknown>][])('the record of %s', (_, { kinds, operation }) => {
+  const first = kinds[0] as StateKind<unknown, unknown, unknown>;
+  const steps = fc.array(
+    fc.record({ by: fc.nat({ max: kinds.length - 1 }), operation, writer: fc.nat({ max: 70 }) }),
+    { maxLength: 100 },
+  );
+  const made = (): Reading<unknown> => stored(newStateLease(first, leaseName('It'), 'ns', 0));
+  const stored = (lease: Lease): Reading<unknown> => readingOf(first, lease);
+
+  it('says what was done, and enough for each writer to know what came of its last write', () =>
+    forAll(100, [steps], (all) => {
+      let reading = made();
+      for (const [index, { by, operation: operated, writer }] of all.entries()) {
+        const kind = kinds[by] ?? first;
+        const before = reading.state;
+        const outcome = outcomeOf(() => kind.apply(before, operated));
+        const recalled = kind.recall(kind.note(before));
+        expect(outcomeOf(() => kind.apply(recalled, operated))).toEqual(outcome);
+        if (typeof outcome === 'string') continue;
+        const { state } = kind.apply(before, operated);
+        const write = { sequence: index, from: kind.note(before) };
+        const name = `w${String(writer)}`;
+        const lease = changedStateLease(kind, reading, state, name, write, 0);
+        reading = stored(lease);
+        expect(reading.state).toEqual(state);
+        const { applied, writes, forgotten } = reading.record;
+        expect(applied.get(name)).toEqual({ ...write, at: writes });
+        // Who is not remembered wrote at most as late as that.
+        expect(applied.size).toBeLessThanOrEqual(64);
+        for (const { at } of applied.values()) expect(at).toBeGreaterThan(forgotten);
+      }
+    }));
+
+  it('is refused if it cannot be read, or can be written again, whoever edited it', () =>
+    forAll(1_000, [steps, fc.nat(), mangling], (all, which, how) => {
+      let reading = made();
+      for (const { operation: operated, writer } of all.slice(0, 5)) {
+        const outcome = outcomeOf(() => first.apply(reading.state, operated));
+        if (typeof outcome === 'string') continue;
+        const { state } = first.apply(reading.state, operated);
+        const write = { sequence: 1, from: first.note(reading.state) };
+        reading = stored(changedStateLease(first, reading, state, `w${String(writer)}`, write, 0));
+      }
+      const { lease } = reading.record;
+      const annotations = { ...lease.metadata.annotations };
+      const keys = Object.keys(annotations);
+      const key = keys[which % keys.length] ?? '';
+      annotations[key] = mangle(Buffer.from(annotations[key] ?? ''), how).toString();
+      const edited = { ...lease, metadata: { ...lease.metadata, annotations } };
+      let read: Reading<unknown>;
+      try {
+        read = stored(edited);
+      } catch (error) {
+        const isExpected = ['UNREADABLE_RECORD', 'FOREIGN_LEASE'].some(
+          (code) => isLeaseholdError(error) && error.code === code,
+        );
+        expect(isExpected, String(error)).toBe(true);
+        return;
+      }
+      describeState(parseState(edited));
+      const write = { sequence: 2, from: first.note(read.state) };
+      const again = stored(changedStateLease(first, read, read.state, 'me', write, 0));
+      expect(again.state).toEqual(read.state);
+      expect(again.record.writes).toBe(read.record.writes + 1);
+    }));
+});

@@ -1,0 +1,27 @@
+import { isLeaseholdError } from '../../../../src/util/errors.ts';
+import { work, type Actor } from './work.ts';
+
+const TIMES = { leaseDuration: '6s', renewDeadline: '4s', retryPeriod: '1s' } as const;
+const EXPECTED = ['REENTRANT', 'CLOSED', 'ABORTED'] as const;
+
+/** Stands for election, leads, and resigns or transfers, until told to stop. */
+export async function standForElection(
+  actor: Actor,
+  name: string,
+  goesOn: () => boolean,
+): Promise<void> {
+  const { world, process, dice } = actor;
+  const election = process.election(name, TIMES);
+  while (goesOn()) {
+    try {
+      const term = await process.lead(election);
+      world.operations += 1;
+      await work(actor, term, dice.mostlyShort(30_000));
+      // Asked to resign: the work has ended.
+      if (term.signal.aborted || dice.chance(0.6)) await term.resign();
+      else await term.transfer(dice.pick(world.processes)?.name ?? '');
+    } catch (error) {
+      if (!EXPECTED.some((code) => isLeaseholdError(error, code))) throw error;
+    }
+  }
+}

@@ -1,0 +1,73 @@
+import { isLeaseholdError } from '../../../../src/util/errors.ts';
+import type { Held } from '../../../../src/primitives/lock/held.ts';
+import type { AcquireOptions } from '../../../../src/primitives/lock/lock.ts';
+import type { Dice } from '../world/dice.ts';
+import type { Actor } from './work.ts';
+
+/** How the workers of one run go about locks. */
+export interface Habits {
+  readonly locks: readonly string[];
+  /** The most that they think, and hold: milliseconds. */
+  readonly think: number;
+  readonly hold: number;
+  /** How often they try, wait with a time-out, and give up: the rest waits for ever. */
+  readonly tries: number;
+  readonly timeouts: number;
+  readonly cancels: number;
+}
+
+export function habitsOf(
+  dice: Dice,
+  locks: readonly string[],
+  thinks: readonly number[],
+  holds: readonly number[],
+): Habits {
+  return {
+    locks,
+    think: dice.pick(thinks) ?? 0,
+    hold: dice.pick(holds) ?? 0,
+    tries: dice.random() * 0.3,
+    timeouts: dice.random() * 0.3,
+    cancels: dice.random() * 0.3,
+  };
+}
+
+const EXPECTED = [
+  'ABORTED',
+  'TIMEOUT',
+  'API_UNREACHABLE',
+  'API_ERROR',
+  'SERVER_UNREACHABLE',
+  'CLOSED',
+  'LOST',
+  'EXPIRED',
+] as const;
+
+/** What goes wrong with a lock while everything fails is no mistake. */
+export function tolerate(error: unknown): void {
+  if (!EXPECTED.some((code) => isLeaseholdError(error, code))) throw error;
+}
+
+/** Takes a lock in one of the ways that it has. */
+export function takeSomehow(
+  { process, dice }: Actor,
+  { tries, timeouts, cancels, hold }: Habits,
+  isLimited: boolean,
+  lock: {
+    readonly tryAcquire: (options: { atMost?: number }) => Promise<Held | undefined>;
+    readonly acquire: (options: AcquireOptions) => Promise<Held | undefined>;
+  },
+): Promise<Held | undefined> {
+  const limit = isLimited ? { atMost: 1 + dice.random() * hold } : {};
+  const how = dice.random();
+  if (how < tries) return lock.tryAcquire(limit);
+  if (how < tries + timeouts) {
+    return lock.acquire({ ...limit, timeout: dice.random() ** 2 * 10_000 });
+  }
+  if (how < tries + timeouts + cancels) {
+    const stop = new AbortController();
+    const cancel = process.host.schedule(dice.mostlyShort(5_000), () => stop.abort());
+    return lock.acquire({ ...limit, signal: stop.signal }).finally(cancel);
+  }
+  return lock.acquire(limit);
+}

@@ -1,0 +1,70 @@
+import type { ScheduledRun } from '../../../../src/primitives/schedule/live-run.ts';
+import type { OnceOptions } from '../../../../src/primitives/schedule/options.ts';
+import type { Claim } from '../invariants/claims.ts';
+import type { Ticks } from '../invariants/ticks.ts';
+import { send, sleep, type Actor } from './work.ts';
+
+/** A job as one of several processes does it. */
+export interface Duty {
+  readonly name: string;
+  readonly options: OnceOptions;
+  readonly ticks: Ticks;
+  /** Whether work is to be short and to end well. */
+  readonly isCalm: () => boolean;
+}
+
+/** Runs the job until the process is closed. The work writes to what checks its fence. */
+export function doJob(actor: Actor, { name, options, ticks, isCalm }: Duty): Promise<void> {
+  const { world, process } = actor;
+  const work = async (run: ScheduledRun): Promise<void> => {
+    world.operations += 1;
+    const who = `${process.name} (${String(run.fence)})`;
+    const claim: Claim = {
+      name: `job ${name}`,
+      who,
+      fence: run.fence,
+      isRelied: () => process.alive && process.host.peek(() => run.valid),
+      isStolen: false,
+    };
+    world.check(() => {
+      ticks.begin(run.tick.getTime(), who, run.tryNumber);
+      world.invariants.granted(claim);
+    });
+    const ended = (end: 'done' | 'failed'): void => {
+      if (isCalm() && process.host.peek(() => run.valid)) ticks.end(run.tick.getTime(), end);
+    };
+    try {
+      await write(actor, run, claim, isCalm);
+      ended('done');
+    } catch (error) {
+      ended('failed');
+      throw error;
+    } finally {
+      world.invariants.ended(claim);
+    }
+  };
+  return process.schedules.job(name, options).run(work);
+}
+
+/** Looks whether its run still stands, and then writes. */
+async function write(
+  actor: Actor,
+  run: ScheduledRun,
+  claim: Claim,
+  isCalm: () => boolean,
+): Promise<void> {
+  const { world, process, dice } = actor;
+  const { host } = process;
+  const end = host.now() + (isCalm() ? 1_000 : dice.mostlyShort(30_000));
+  const isDeaf = !isCalm() && dice.chance(0.1);
+  while (host.now() < end || (isDeaf && !isCalm())) {
+    if (run.valid) {
+      world.check(() => world.invariants.used(claim));
+      send(actor, claim);
+    } else if (!isDeaf) {
+      return;
+    }
+    await sleep(process, dice.between(50, 1_000));
+  }
+  if (dice.chance(0.3)) throw new Error('it did not work');
+}

@@ -1,0 +1,95 @@
+import type { ApiHandler } from '../../../../src/testing/api-server/handler.ts';
+import { DirectRequests } from '../../../../src/testing/virtual/direct-requests.ts';
+import { Host, wallOf } from '../../../../src/testing/virtual/host.ts';
+import type { World } from '../world/world.ts';
+
+/** A Pod with one container, on a node whose clock is off. */
+export interface Pod {
+  readonly name: string;
+  readonly uid: string;
+  /** Milliseconds. */
+  readonly skew: number;
+}
+
+/** One run of the container. */
+export interface Run {
+  readonly id: string;
+  /** By the node's clock. */
+  readonly startedAt: string;
+}
+
+/** How a run has ended, as the runtime tells it. */
+export interface Ended {
+  readonly terminated: object;
+}
+
+export const CONTAINER = 'main';
+const PODS = '/api/v1/namespaces/default/pods';
+
+/** The kubelets of all nodes: they know when a container has begun and ended, and tell it later. */
+export class Kubelet {
+  readonly #world: World;
+  readonly #admin: DirectRequests;
+  #runs = 0;
+
+  constructor(world: World, handler: ApiHandler) {
+    this.#world = world;
+    const token = handler.tokens.ofUser('kubelet', ['system:masters']);
+    this.#admin = new DirectRequests(handler, new Host(world.time), token);
+  }
+
+  async pod(name: string, skew: number): Promise<Pod> {
+    const spec = { nodeName: 'node', containers: [{ name: CONTAINER, image: 'x' }] };
+    const body = { metadata: { name }, spec };
+    const created = await this.#admin.request<{ metadata: { uid: string } }>({
+      method: 'POST',
+      path: PODS,
+      body,
+    });
+    if (created.kind !== 'done') throw new Error(`no Pod ${name}: ${JSON.stringify(created)}`);
+    return { name, uid: created.body.metadata.uid, skew };
+  }
+
+  /** The container runs, again if there was an earlier run. */
+  async began(pod: Pod, before: Ended | undefined): Promise<Run> {
+    this.#runs += 1;
+    const run = { id: `containerd://${String(this.#runs)}`, startedAt: this.#clockOf(pod) };
+    await this.#tell(pod, {
+      containerID: run.id,
+      state: { running: { startedAt: run.startedAt } },
+      ...(before && { lastState: before }),
+    });
+    return run;
+  }
+
+  /** The process of this run has ended, at this moment; told when the kubelet comes to it. */
+  async ended(pod: Pod, { id, startedAt }: Run, toldAfter: number): Promise<Ended> {
+    const finishedAt = this.#clockOf(pod);
+    const terminated = { containerID: id, exitCode: 137, reason: 'Error', startedAt, finishedAt };
+    await new Promise<void>((resolve) => void this.#world.time.schedule(toldAfter, resolve));
+    await this.#tell(pod, { state: { terminated } });
+    return { terminated };
+  }
+
+  /** By force: the object is gone, and what runs goes on. */
+  async remove({ name }: Pod): Promise<void> {
+    const body = { gracePeriodSeconds: 0 };
+    await this.#admin.request({ method: 'DELETE', path: `${PODS}/${name}`, body });
+  }
+
+  /** The Pod's status says so of its container. Refused where there is no such Pod any more. */
+  async #tell({ name }: Pod, state: object): Promise<void> {
+    const container = { name: CONTAINER, image: 'x', imageID: 'x', ready: false, restartCount: 0 };
+    await this.#admin.request({
+      method: 'PATCH',
+      path: `${PODS}/${name}/status`,
+      body: { status: { containerStatuses: [{ ...container, ...state }] } },
+      contentType: 'application/merge-patch+json',
+    });
+  }
+
+  /** What the clock of the Pod's node shows, to the second. */
+  #clockOf({ skew }: Pod): string {
+    return new Date(wallOf(this.#world.time) + skew).toISOString().replace(/\.\d+Z$/, 'Z');
+  }
+}

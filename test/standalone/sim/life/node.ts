@@ -1,0 +1,88 @@
+import type { Lease } from '../../../../src/protocol/lease.ts';
+import { Operator } from '../../../../src/operator/operator.ts';
+import { ApiHandler } from '../../../../src/testing/api-server/handler.ts';
+import { Host } from '../../../../src/testing/virtual/host.ts';
+import { Violation } from '../invariants/violation.ts';
+import { ClusterRequests } from '../world/cluster-requests.ts';
+import type { Dice } from '../world/dice.ts';
+import type { VirtualProcess } from '../world/process.ts';
+import { seeded } from '../../../../harness/util/random.ts';
+import type { World } from '../world/world.ts';
+import { CONTAINER, Kubelet, type Pod } from './kubelet.ts';
+
+/** How long a queue may stand still before it is told: ttl. */
+const STUCK_AFTER = 20;
+
+/** A few Pods, their kubelets, and an operator that hears of them: all that a scene of it needs. */
+export class Node {
+  readonly kubelet: Kubelet;
+  readonly #world: World;
+  readonly #dice: Dice;
+  readonly #handler: ApiHandler;
+
+  constructor(world: World, dice: Dice) {
+    this.#world = world;
+    this.#dice = dice;
+    this.#handler = embeddedServer(world, dice);
+    this.kubelet = new Kubelet(world, this.#handler);
+  }
+
+  /**
+   * An operator begins to work and leads, as all that there are. What it revokes nobody may rely on.
+   *
+   * @returns to be called when it dies
+   */
+  operate(): () => void {
+    const world = this.#world;
+    const host = new Host(world.time);
+    const requests = new ClusterRequests(world, host, 'operator', this.#handler);
+    const stopping = new AbortController();
+    const working = new Operator({
+      requests,
+      clock: host,
+      random: seeded(this.#dice.below(2 ** 31)),
+      report: (report) => {
+        if (report.type !== 'revoked') return;
+        world.count(`revoked: ${report.by}`);
+        if (!world.registry.isRelied(report.session.uid)) return;
+        world.fail(new Violation('revoked', `${report.session.name} by the operator`));
+      },
+      namespaces: undefined,
+      stuckAfter: STUCK_AFTER,
+    });
+    void working.watch(stopping.signal);
+    void working.lead(stopping.signal);
+    return () => {
+      stopping.abort();
+      host.crash();
+      requests.close();
+    };
+  }
+
+  process(name: string, { name: identity, uid, skew }: Pod, ttl: number): VirtualProcess {
+    const world = this.#world;
+    return world.process(name, {
+      ttl,
+      identity,
+      skew,
+      owner: { apiVersion: 'v1', kind: 'Pod', name: identity, uid },
+      container: CONTAINER,
+      connect: (host) => new ClusterRequests(world, host, name, this.#handler),
+    });
+  }
+}
+
+/** An embedded API server, where there are Pods too; its Leases are judged like those of the world's own store. */
+function embeddedServer(world: World, dice: Dice): ApiHandler {
+  const handler = new ApiHandler({
+    clock: new Host(world.time),
+    random: seeded(dice.below(2 ** 31)),
+    tokenKey: 'simulated',
+  });
+  handler.store.subscribe(({ storage, type, object, previous }) => {
+    if (storage !== 'leases') return;
+    const after = type === 'DELETED' ? undefined : (object as Lease);
+    world.judge({ before: previous as Lease | undefined, after, process: world.writer });
+  });
+  return handler;
+}

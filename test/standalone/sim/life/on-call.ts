@@ -1,0 +1,103 @@
+import { isLeaseholdError } from '../../../../src/util/errors.ts';
+import { isFree } from '../../../../src/protocol/election-lease.ts';
+import type { Lease } from '../../../../src/protocol/lease.ts';
+import type { Workshop } from '../../../../src/kube/lease/compare-and-swap.ts';
+import {
+  findHolder,
+  releaseHolder,
+  tellHolder,
+} from '../../../../src/admin/repair/release-by-force.ts';
+import { askToResign, findLeader } from '../../../../src/admin/repair/resign.ts';
+import { revoke, settleLocks } from '../../../../src/admin/repair/revoke.ts';
+import { readSession } from '../../../../src/session/session-state.ts';
+import type { Dice } from '../world/dice.ts';
+import type { VirtualProcess } from '../world/process.ts';
+import type { World } from '../world/world.ts';
+
+interface Person {
+  readonly workshop: Workshop;
+  /** Says what they will take away, though it may well be alive: an attempt, or the uid of a session. */
+  readonly means: (target: string) => void;
+}
+
+/** Somebody who repairs by hand, with a machine of their own each time. */
+export class OnCall {
+  readonly #world: World;
+
+  constructor(world: World) {
+    this.#world = world;
+  }
+
+  /** As `leasehold revoke` does, for all sessions of a process that is known to be dead. */
+  async mend(crashed: VirtualProcess): Promise<void> {
+    const { workshop } = this.#person();
+    const own = this.#world.store.names().filter((name) => name.startsWith(`${crashed.name}-`));
+    for (const name of own) await expected(() => this.#revoke(workshop, name));
+  }
+
+  /** Ends the session of a process that may well live. */
+  async revokeAny(dice: Dice): Promise<void> {
+    const { workshop, means } = this.#person();
+    const name = dice.pick(this.#world.store.withRole('session'));
+    if (name !== undefined) await expected(() => this.#revoke(workshop, name, means));
+  }
+
+  /** Takes a lock from whoever holds it, by force. */
+  async releaseAny(dice: Dice): Promise<void> {
+    const { workshop, means } = this.#person();
+    const name = dice.pick(this.#world.store.withRole('lock'));
+    if (name === undefined) return;
+    await expected(async () => {
+      const { holder } = await findHolder(workshop, name);
+      if (!holder) return;
+      means(holder.id);
+      const { kind } = await releaseHolder(workshop, holder);
+      if (kind === 'released') await tellHolder(workshop, holder);
+    });
+  }
+
+  /** Asks whoever leads to resign. */
+  async resignAny(dice: Dice): Promise<void> {
+    const { workshop } = this.#person();
+    const name = dice.pick(this.#world.store.withRole(undefined));
+    if (name === undefined) return;
+    await expected(async () => {
+      const term = await findLeader(workshop, name);
+      if (term && !isFree(term.lease)) await askToResign(workshop, term, undefined);
+    });
+  }
+
+  /** @param means - told which session it is to be, whether that is just or not */
+  async #revoke(
+    workshop: Workshop,
+    name: string,
+    means: (uid: string) => void = () => undefined,
+  ): Promise<void> {
+    const { store } = this.#world;
+    const session = await readSession(workshop, name);
+    if (session.state !== 'present') return;
+    const uid = session.lease.metadata.uid ?? '';
+    means(uid);
+    const revoked = await revoke(workshop, session, true);
+    if (revoked.kind === 'gone') return;
+    const list = (): Promise<Lease[]> =>
+      Promise.resolve(store.names().flatMap((each) => store.peek(each) ?? []));
+    await settleLocks(workshop, list, { name, uid });
+  }
+
+  #person(): Person {
+    const { registry, processes } = this.#world;
+    const name = `op${String(processes.length)}`;
+    const { workshop } = this.#world.process(name);
+    return { workshop, means: (target) => registry.person(name, target) };
+  }
+}
+
+/** The API server did not answer, or others edit in a loop. */
+async function expected(task: () => Promise<unknown>): Promise<void> {
+  try {
+    await task();
+  } catch (error) {
+    if (!isLeaseholdError(error)) throw error;
+  }
+}

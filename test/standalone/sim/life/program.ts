@@ -1,0 +1,108 @@
+import { Leasehold } from '../../../../src/client/leasehold.ts';
+import { firstAbort } from '../../../../src/util/abort.ts';
+import { textOf } from '../../../../src/util/errors.ts';
+import type { Dice } from '../world/dice.ts';
+import type { VirtualProcess } from '../world/process.ts';
+import type { World } from '../world/world.ts';
+import { sleep } from './work.ts';
+
+export const TTL_SECONDS = 15;
+/** The longest that work goes on after it was told to stop. */
+const MOST_STOP_MS = 1_000;
+
+/** One thing that a program does until it ends; what it throws is caught by nobody. */
+type Task = (program: Program) => Promise<unknown>;
+
+/** Some hold, some wait, and some do the one after the other, depending on who came first. */
+const TASKS: readonly Task[] = [
+  ({ leasehold, work }) => leasehold.lock('deploy').run(work),
+  async ({ leasehold, work }) => {
+    const held = await leasehold.lock('deploy').acquire();
+    await work(held);
+    await held.release();
+  },
+  async ({ leasehold, pause }) => {
+    for (;;) {
+      const held = await leasehold.lock('deploy').acquire();
+      await pause(2_000);
+      await held.release();
+    }
+  },
+  ({ leasehold, work }) => leasehold.readWriteLock('table').read.run(work),
+  ({ leasehold, work }) => leasehold.readWriteLock('table').write.run(work),
+  ({ leasehold, work }) => leasehold.lockAll(['deploy', 'table']).run(work),
+  ({ leasehold, work }) => leasehold.semaphore('slots', { permits: 2 }).run(work),
+  ({ leasehold, work }) => leasehold.election('controller').run(work),
+  ({ leasehold, pause }) =>
+    leasehold.once('report', { every: '5s', atMost: '4s' }).run(() => pause(3_000)),
+  ({ leasehold }) => leasehold.latch('ready', { count: 1 }).wait(),
+  // Alone there, as whoever leaves a barrier breaks it for the others.
+  ({ leasehold }) => leasehold.barrier(`start of ${leasehold.identity}`, { parties: 2 }).arrive(),
+];
+
+/** Its only task: where a wait that is over ends the process, all that it holds is left. */
+const hasty: Task = ({ leasehold, work }) => leasehold.lock('deploy').run(work, { timeout: '4s' });
+
+/**
+ * A process that uses the client as people do, without a `catch`: Node ends it with the first rejection that
+ * nobody handles.
+ */
+export class Program {
+  readonly leasehold: Leasehold;
+  readonly #world: World;
+  readonly #process: VirtualProcess;
+  readonly #dice: Dice;
+
+  constructor(world: World, name: string, dice: Dice) {
+    const process = world.process(name, { ttl: TTL_SECONDS });
+    // Its sessions are not known to those who judge what it writes.
+    world.registry.person(name);
+    this.#world = world;
+    this.#process = process;
+    this.#dice = dice;
+    this.leasehold = new Leasehold(
+      process.requests,
+      {
+        clock: process.host,
+        random: dice.random,
+        observe: (event) => process.events.push({ ...event, at: world.time.now }),
+      },
+      { namespace: 'default', identity: { name, owner: undefined }, ttl: TTL_SECONDS },
+      () => undefined,
+    );
+    const some = dice.chance(0.2) ? [hasty] : TASKS.filter(() => dice.chance(0.3));
+    const tasks = some.map((task) => task(this));
+    const isDone = (): void => this.#end('has nothing left to do');
+    // Some end by themselves then, and some are ended.
+    const exits = tasks.length > 0 && dice.chance(0.5);
+    Promise.all(tasks).then(exits ? isDone : undefined, (error: unknown) => {
+      this.#end(`ends with ${textOf(error)}`);
+    });
+  }
+
+  get isOver(): boolean {
+    return !this.#process.alive;
+  }
+
+  /** As on SIGTERM: closes its client, and ends. */
+  terminate(): void {
+    this.#world.note(this.#process.name, 'is told to end');
+    void this.leasehold.close().then(() => this.#end('is closed'));
+  }
+
+  /** For as long as it may, and a moment longer. */
+  readonly work = async ({ signal }: { readonly signal: AbortSignal }): Promise<void> => {
+    await firstAbort(signal);
+    await this.pause(MOST_STOP_MS);
+  };
+
+  readonly pause = (most: number): Promise<void> =>
+    sleep(this.#process, this.#dice.mostlyShort(most));
+
+  #end(how: string): void {
+    if (this.isOver) return;
+    this.#world.note(this.#process.name, how);
+    this.#process.requests.network.end();
+    this.#process.crash();
+  }
+}

@@ -1,0 +1,158 @@
+import type { Held } from '../../../../src/primitives/lock/held.ts';
+import { runInside } from '../../../../src/primitives/lock/run-inside.ts';
+import type { Want } from '../../../../src/lock-server/client/want.ts';
+import type { Claim } from '../invariants/claims.ts';
+import type { Dice } from '../world/dice.ts';
+import { habitsOf, takeSomehow, tolerate, type Habits } from './habits.ts';
+import { read, sleep, work, type Actor } from './work.ts';
+
+export const SERVICE = 'orders';
+/** The number of permits of the semaphore. */
+const PERMITS = 3;
+/** The shortest TTL that a simulated server gives its clients. */
+const MIN_TTL_MS = 6_000;
+
+interface ClientHabits extends Habits {
+  readonly semaphores: readonly string[];
+  readonly reads: number;
+  readonly limits: number;
+}
+
+export function clientHabits(
+  dice: Dice,
+  locks: readonly string[],
+  semaphores: readonly string[],
+): ClientHabits {
+  return {
+    ...habitsOf(dice, locks, [20, 500, 3_000], [5, 1_000, 20_000]),
+    semaphores,
+    reads: dice.pick([0, 0.6]) ?? 0,
+    limits: dice.pick([0, 0.3]) ?? 0,
+  };
+}
+
+type Mode = 'exclusive' | 'shared' | 'permit';
+
+/** Takes and gives locks of the servers until told to stop. */
+export async function workOnServer(
+  actor: Actor,
+  habits: ClientHabits,
+  goesOn: () => boolean,
+): Promise<void> {
+  const { world, process, dice } = actor;
+  while (goesOn()) {
+    await sleep(process, dice.mostlyShort(habits.think));
+    try {
+      await workOnce(actor, habits);
+    } catch (error) {
+      tolerate(error);
+    }
+    world.operations += 1;
+  }
+}
+
+async function workOnce(actor: Actor, habits: ClientHabits): Promise<void> {
+  const { world, process, dice } = actor;
+  const { locks, semaphores, reads, hold } = habits;
+  const name = dice.pick([...locks, ...semaphores]) ?? 'x';
+  const isPermit = semaphores.includes(name);
+  const mode = isPermit ? 'permit' : dice.chance(reads) ? 'shared' : 'exclusive';
+  const weight = isPermit ? 1 + dice.below(PERMITS) : 1;
+  const label = `${SERVICE}/${name}`;
+  const over = world.progress.waits(label, () => process.host.awake);
+  let held;
+  try {
+    held = await take(actor, name, mode, weight, habits);
+  } finally {
+    over();
+  }
+  if (!held) return;
+  tracked(actor, label, held, mode, weight);
+  const task = (): Promise<void> =>
+    (mode === 'exclusive' ? work : read)(actor, held, dice.random() * hold);
+  if (dice.chance(0.4)) return runAndRelease(actor, held, task);
+  await task();
+  if (mode === 'exclusive' && reads > 0 && held.valid && dice.chance(0.3)) {
+    process.stopsWorking(held);
+    const reading = await process.server(SERVICE).readWriteLock(name).downgrade(held);
+    tracked(actor, label, reading, 'shared', 1, held.fence);
+    await read(actor, reading, dice.mostlyShort(hold));
+    await reading.release();
+  }
+  await held.release();
+}
+
+/** Works as under `run`, where the client knows when the work has ended. After a loss the work needs a while to stop. */
+async function runAndRelease(
+  { process, dice }: Actor,
+  held: Held,
+  task: () => Promise<void>,
+): Promise<void> {
+  try {
+    await runInside(new Map([[held, held]]), async () => {
+      await task();
+      if (!held.valid) await sleep(process, dice.mostlyShort(MIN_TTL_MS));
+      process.stopsWorking(held);
+    });
+  } finally {
+    await held.release();
+  }
+}
+
+function take(
+  actor: Actor,
+  name: string,
+  mode: Mode,
+  permits: number,
+  habits: ClientHabits,
+): Promise<Held | undefined> {
+  const server = actor.process.server(SERVICE);
+  const isLimited = actor.dice.chance(habits.limits);
+  const both = server.readWriteLock(name);
+  if (mode !== 'permit') {
+    const lock = mode === 'shared' ? both.read : both.write;
+    return takeSomehow(actor, habits, isLimited, {
+      tryAcquire: (options) => lock.tryAcquire(options),
+      acquire: (options) => lock.acquire(options),
+    });
+  }
+  const semaphore = server.semaphore(name, { permits: PERMITS });
+  return takeSomehow(actor, habits, isLimited, {
+    tryAcquire: (options) => semaphore.tryAcquire({ ...options, permits }),
+    acquire: (options) => semaphore.acquire({ ...options, permits }),
+  });
+}
+
+/**
+ * From now on the invariants watch this hold.
+ *
+ * @param granted - its fence before any downgrade
+ */
+function tracked(
+  { world, process }: Actor,
+  name: string,
+  held: Held,
+  mode: Mode,
+  weight: number,
+  granted = held.fence,
+): void {
+  const { registry, time } = world;
+  const { entry: want } = held as unknown as { readonly entry: Want };
+  const attempt = want.id;
+  const claim: Claim = {
+    name,
+    who: `${process.name} (${attempt}, ${String(held.fence)})`,
+    fence: held.fence,
+    // Computed here, as the process would notice that it is asked.
+    isRelied: () =>
+      process.alive &&
+      want.hold === held &&
+      want.state === 'holds' &&
+      process.host.localOf(time.now) < want.validUntil,
+    ...(mode === 'exclusive' ? {} : { beside: { mode, weight, limit: PERMITS } }),
+    get isStolen() {
+      return registry.isStolen(attempt) || registry.isTaken(attempt, granted);
+    },
+  };
+  process.holds(held, claim, MIN_TTL_MS);
+}

@@ -1,0 +1,196 @@
+import type { Rules } from '../mutant.ts';
+
+export const death: Rules = {
+  'blank-is-not-dead': {
+    rule: 'Blank: the session is dead',
+    without: 'Waiters wait for a revoked session for ever.',
+    file: 'src/session/watched-session.ts',
+    find: 'isBlank(lease) && isSession(lease)',
+    replace: 'false',
+    shownBy: { test: 'test/standalone/virtual/death.test.ts' },
+  },
+  'revoke-at-first-sight': {
+    rule: "have not changed for a TTL on the observer's monotonic clock, since it first saw them",
+    without: 'A waiter revokes a session at once, while its owner relies on it.',
+    file: 'src/session/watched-session.ts',
+    find: 'since + this.#ttl + spread',
+    replace: 'since + spread',
+    also: [
+      {
+        find: 'this.#parts.clock.now() - since < this.#ttl',
+        replace: 'this.#parts.clock.now() < since',
+      },
+    ],
+    shownBy: { scenario: 'locks', seeds: [1, 40] },
+  },
+  'unseen-for-half-a-ttl': {
+    rule: 'have not changed for a TTL',
+    without:
+      'A waiter revokes a session while its owner, which is cut off, still relies on the last renewal.',
+    file: 'src/session/watched-session.ts',
+    find: 'since + this.#ttl + spread',
+    replace: 'since + this.#ttl / 2 + spread',
+    also: [
+      {
+        find: 'this.#parts.clock.now() - since < this.#ttl',
+        replace: 'this.#parts.clock.now() - since < this.#ttl / 2',
+      },
+    ],
+    shownBy: { scenario: 'locks', seeds: [1, 40] },
+  },
+  'session-ttl-alone': {
+    rule: 'The TTL is the larger one of entry and session',
+    without:
+      'Somebody shortens the duration in a living session. Others revoke it while its owner relies on it.',
+    file: 'src/session/watched-session.ts',
+    find: 'Math.max(this.#ttl, (lease.spec?.leaseDurationSeconds ?? 0) * 1_000)',
+    replace: '(lease.spec?.leaseDurationSeconds ?? 0) * 1_000',
+    shownBy: { test: 'test/standalone/virtual/by-hand.test.ts' },
+  },
+  'death-by-resource-version': {
+    rule: 'The `resourceVersion` does not count, as any label changes it',
+    without: 'If somebody labels a dead session again and again, nobody finds it dead.',
+    file: 'src/protocol/session-lease.ts',
+    find: "`${lease.spec?.holderIdentity ?? ''} ${lease.spec?.renewTime ?? ''}`",
+    replace: "lease.metadata.resourceVersion ?? ''",
+    shownBy: { test: 'test/standalone/virtual/death.test.ts' },
+  },
+  'revoke-without-version': {
+    rule: 'it blanks that version by compare-and-swap, which fails if the owner has renewed',
+    without:
+      "The owner renews between the observer's read and the revocation. It relies on that renewal, but others count the session as dead.",
+    file: 'src/session/watched-session.ts',
+    find: 'this.#api.replace(blank, { fieldManager: REVOKER.waiter })',
+    replace: `
+      this.#api.patch(
+        this.name,
+        { metadata: { uid: this.uid }, spec: { holderIdentity: '', renewTime: blank.spec?.renewTime } },
+        { fieldManager: REVOKER.waiter },
+      )
+    `,
+    shownBy: { scenario: 'locks', seeds: [35, 95] },
+  },
+  'missing-is-dead': {
+    rule: 'Missing, or with another `uid`: dead one TTL after a read has shown that',
+    without:
+      'Somebody, or the garbage collector, deletes the session of a living holder. The next one holds at once, although the first is still valid.',
+    file: 'src/session/watched-session.ts',
+    find: 'if (lease?.metadata.uid === this.uid) {',
+    replace: `
+      if (this.#sighting.seen === 'missing') {
+        this.#die();
+        return;
+      }
+      if (lease?.metadata.uid === this.uid) {
+    `,
+    shownBy: { scenario: 'locks', seeds: [1, 40] },
+  },
+  'missing-without-a-read': {
+    rule: 'dead one TTL after a read has shown that',
+    without: 'A false event of a watch makes a living session dead while nobody can read it.',
+    file: 'src/session/watched-session.ts',
+    find: "read || this.#sighting.seen !== 'missing'",
+    replace: 'true',
+    shownBy: { test: 'test/standalone/virtual/death.test.ts' },
+  },
+  'void-ignored': {
+    rule: 'Void: the session lists the attempt. Only that attempt is dead',
+    without:
+      'A late request adds the entry of an attempt that is over, which blocks the lock as long as its process lives.',
+    file: 'src/session/watched-session.ts',
+    find: 'return this.#void.has(attempt);',
+    replace: 'return this.#isDead() && this.#void.has(attempt);',
+    shownBy: { scenario: 'locks', seeds: [1, 40] },
+  },
+  'try-once-by-server-clock': {
+    rule: "The server's clock is no proof, as API servers may have different clocks",
+    without:
+      'The clocks of two API servers differ by a minute. A process that stops for half a TTL is revoked while it relies on its session.',
+    file: 'src/session/watched-session.ts',
+    find: `
+      if (serverTime - renewedAt <= 2 * this.#ttl) return undefined;
+      return this.#ttl - seenFor;
+    `,
+    replace: `
+      if (serverTime - renewedAt <= 2 * this.#ttl) return undefined;
+      return this.#ttl / 3 + this.#ttl / 10 - seenFor;
+    `,
+    shownBy: { scenario: 'locks', seeds: [170, 230] },
+  },
+  'lock-delay-ignored': {
+    rule: "A holder's entry with `delay` stays for that long after a process first saw the death",
+    without: 'The next holder begins while requests of the dead one are still on their way.',
+    file: 'src/session/deaths.ts',
+    find: '(session.deadFor ?? -1) >= lockDelayOf(entry)',
+    replace: 'session.deadFor !== undefined',
+    shownBy: { test: 'test/standalone/virtual/lock-delay.test.ts' },
+  },
+  'revocation-ignores-lock-delay': {
+    rule: 'A supervisor, or a person who revokes a session, leaves the entry to waiters',
+    without: 'A person who revokes a session frees its locks before their lock-delay is over.',
+    file: 'src/admin/repair/revoke.ts',
+    find: 'lockDelayOf(entry) > 0',
+    replace: 'lockDelayOf(entry) > 0 && entry.session !== revoked?.name',
+    shownBy: { test: 'test/standalone/virtual/lock-delay.test.ts' },
+  },
+  'supervisor-ignores-lock-delay': {
+    rule: 'A supervisor, or a person who revokes a session, leaves the entry to waiters',
+    without: 'The supervisor passes on the locks of its child before their lock-delay is over.',
+    file: 'src/supervisor/reclaim.ts',
+    find: 'isIts(entry) && lockDelayOf(entry) === 0',
+    replace: 'isIts(entry)',
+    shownBy: { test: 'test/standalone/virtual/lock-delay.test.ts' },
+  },
+  'sighting-per-wait': {
+    rule: 'What a process has seen of a session outlives its attempts',
+    without: 'Processes that always wait for less than a TTL never get the lock of a dead holder.',
+    file: 'src/session/watched-session.ts',
+    find: 'readonly #sighting = new Sighting();',
+    replace: '#sighting = new Sighting();',
+    also: [
+      {
+        find: 'if (this.#followers === 0) this.stop();',
+        replace: `
+          if (this.#followers > 0) return;
+          this.stop();
+          this.#sighting = new Sighting();
+        `,
+      },
+    ],
+    shownBy: { test: 'test/standalone/virtual/death.test.ts' },
+  },
+  'dead-for-good': {
+    rule: 'A death counts until an hour after the lock-delay; then the session is observed again',
+    without:
+      'A restore of etcd brings back a session, and its process lives on. Others count it as dead, and drop each entry that it adds.',
+    file: 'src/session/deaths.ts',
+    find: 'countedFor < FORGOTTEN_AFTER_MS',
+    replace: 'true',
+    shownBy: { test: 'test/standalone/virtual/by-hand.test.ts' },
+  },
+  'holders-observed-only': {
+    rule: 'Waiters observe the holders and the first three in the queue / When one of them is dead, they observe all, so that many deaths cost one TTL',
+    without: 'Each dead waiter costs another TTL.',
+    file: 'src/primitives/lock/observation.ts',
+    find: 'this.#now < from ? [] : waiters',
+    replace: '[]',
+    shownBy: { test: 'test/standalone/virtual/death.test.ts' },
+  },
+  'revoke-any-lease': {
+    rule: 'Nobody revokes a Lease without the role `session`',
+    without:
+      "If an entry names the Lease of an election as its session, waiters end the leader's term.",
+    file: 'src/session/watched-session.ts',
+    find: '!isSession(lease)',
+    replace: 'false',
+    shownBy: { test: 'test/standalone/virtual/record.test.ts' },
+  },
+  'blank-session-is-left': {
+    rule: 'The revoker deletes a blank session',
+    without: 'Each process that dies leaves a Lease.',
+    file: 'src/session/deaths.ts',
+    find: 'void => this.#buryLater(lease, keepFor)',
+    replace: 'void => undefined',
+    shownBy: { test: 'test/standalone/virtual/death.test.ts' },
+  },
+};

@@ -1,0 +1,189 @@
+import type { Rules } from '../mutant.ts';
+
+export const doubt: Rules = {
+  'server-error-is-a-refusal': {
+    rule: 'The outcome of a write without an answer (timeout, reset, 5xx) is unknown',
+    without:
+      'The server stores a write after its own timeout, and the client takes it for not done.',
+    file: 'src/kube/transport/response.ts',
+    find: 'status >= 400 && status < 500 && isStatus',
+    replace: 'status >= 400 && isStatus',
+    shownBy: { test: 'test/standalone/unit/kube.test.ts' },
+  },
+  'unknown-release-is-done': {
+    rule: 'is unknown / takes effect soon or never. The client reads again',
+    without:
+      'A release never arrives, and the client takes it for done. The entry stays, and its session lives.',
+    file: 'src/primitives/lock/release.ts',
+    find: 'write: () => writeRelease(target, attempt, record, isOrderly)',
+    replace: `
+      write: async () => {
+        const outcome = await writeRelease(target, attempt, record, isOrderly);
+        return outcome.kind === 'unknown' ? { kind: 'done' } : outcome;
+      }
+    `,
+    shownBy: { scenario: 'doubt', seeds: [22, 82] },
+  },
+  'proxy-404-is-missing': {
+    rule: 'Only a 4xx of the API server itself, 429 included, means "not done" / the 404 page of a proxy does not',
+    without:
+      'A load balancer without backends answers 404. The client takes a lock for free, or its session for deleted.',
+    file: 'src/kube/transport/response.ts',
+    find: 'status === 429 || (status >= 400 && status < 500 && isStatus)',
+    replace: 'status >= 400 && status < 500',
+    shownBy: { test: 'test/standalone/unit/kube.test.ts' },
+  },
+  'another-lease-is-an-answer': {
+    rule: 'Only a Lease of the requested name means "done"',
+    without:
+      'If answers are mixed up on the way, the client takes another Lease for the state of its lock.',
+    file: 'src/kube/lease/lease-shape.ts',
+    find: 'if (name !== undefined && metadata.name !== name) return `it is ${metadata.name}, not ${name}`;',
+    replace: '',
+    shownBy: { test: 'test/standalone/fuzz/transport.test.ts' },
+  },
+  'doubt-ignored': {
+    rule: 'Once its attempt is over, the attempt is void',
+    without:
+      'A CREATE that arrives after the end of its attempt holds the lock as long as the process lives.',
+    file: 'src/session/session.ts',
+    find: 'if (this.doubtful)',
+    replace: 'if (this.doubtful && !this.session.valid)',
+    shownBy: { scenario: 'doubt', seeds: [128, 188] },
+  },
+  'void-not-told': {
+    rule: 'its session lists it in `leasehold.dev/void` and renews at once',
+    without: 'Nobody learns that the process has disowned the attempt.',
+    file: 'src/session/session.ts',
+    find: 'this.#void.size > 0',
+    replace: 'false',
+    shownBy: { scenario: 'doubt', seeds: [1, 60] },
+  },
+  'void-without-end': {
+    rule: 'After 256 void attempts the process begins another session',
+    without:
+      'Each renewal lists all attempts that were ever in doubt, until the API server refuses it.',
+    file: 'src/session/session.ts',
+    find: 'const MOST_VOID = 256;',
+    replace: 'const MOST_VOID = 1e9;',
+    shownBy: { test: 'test/standalone/virtual/doubt.test.ts' },
+  },
+  'create-sent-again': {
+    rule: 'Only a GET is repeated automatically',
+    without: 'The answer to the second CREATE leaves no doubt, but the first one may still arrive.',
+    file: 'src/primitives/lock/writes.ts',
+    find: 'const outcome = await api.create({',
+    replace: `
+      const createTwice = async (lock) => {
+        const first = await api.create(lock);
+        return first.kind === 'unknown' ? api.create(lock) : first;
+      };
+      const outcome = await createTwice({
+    `,
+    shownBy: { scenario: 'doubt', seeds: [61, 160] },
+  },
+  'write-sent-twice': {
+    rule: 'Only a GET is repeated automatically',
+    without:
+      'The connection breaks, and the client sends the CREATE again. The refusal of the second one hides that the first one was stored.',
+    file: 'src/kube/transport/transport.ts',
+    find: "request.method === 'GET' && isStaleSocket(outcome)",
+    replace: 'isStaleSocket(outcome)',
+    shownBy: { test: 'test/standalone/unit/transport.test.ts' },
+  },
+  'renewal-tried-again-at-once': {
+    rule: 'After a failure the client pauses',
+    without: 'If etcd cannot write, each process sends its renewal hundreds of times a second.',
+    file: 'src/session/tenure.ts',
+    find: 'if (isConflict(outcome)) return true;',
+    replace: 'return true;',
+    shownBy: { scenario: 'mixed', seeds: [1, 40], breaks: ['requests'] },
+  },
+  'conflict-met-without-end': {
+    rule: 'Only after a conflict does it write again at once, if it knows the new state',
+    without:
+      'If the client cannot read the new record, it asks to join the old one again and again, without a pause.',
+    file: 'src/primitives/lock/acquisition.ts',
+    find: "if (read.kind !== 'done' && !isMissing(read)) await this.#untilRetry(read, 'read');",
+    replace: '',
+    shownBy: { test: 'test/standalone/fuzz/conflicts.test.ts' },
+  },
+  'current-while-held-only': {
+    rule: 'An attempt is current from before its first request until its release or cancellation is sent',
+    without:
+      'A process has not noticed its grant yet, and disowns the attempt when a waiter asks. Then it holds.',
+    file: 'src/session/session.ts',
+    find: 'if (this.#isOver(challenged))',
+    replace: `
+      const isHeld = this.#attempts.get(challenged)?.onChallenge !== undefined;
+      if (!isHeld && challenged.startsWith(this.suffix))
+    `,
+    shownBy: { scenario: 'doubt', seeds: [54, 253] },
+  },
+  'own-stray-is-kept': {
+    rule: 'A process voids entries of its own that it reads and that are not current',
+    without: 'The process waits for an entry of its own, as it challenges only others.',
+    file: 'src/session/sessions.ts',
+    find: 'this.ownerOf(entry)?.disownIfOver(entry.id);',
+    replace: `
+      {
+        const owner = this.ownerOf(entry);
+        if (!owner?.valid) owner?.disownIfOver(entry.id);
+      }
+    `,
+    shownBy: { test: 'test/standalone/virtual/by-hand.test.ts' },
+  },
+  'no-challenge': {
+    rule: "A waiter behind a living holder writes `leasehold.dev/challenge: <attempt id>` on the holder's session after 2 TTL",
+    without:
+      'A restore or a person brings back an entry that its process has given up. It blocks the lock as long as that process lives.',
+    file: 'src/primitives/lock/observation.ts',
+    find: 'this.#challenge(found.record, living.length);',
+    replace: '',
+    shownBy: { test: 'test/standalone/virtual/by-hand.test.ts' },
+  },
+  'challenge-by-the-first-only': {
+    rule: '2 TTL later for each living waiter before it',
+    without:
+      'Three entries that were brought back are first in the queue, and the lock stands still for ever.',
+    file: 'src/primitives/lock/observation.ts',
+    find: 'this.#challenge(found.record, living.length);',
+    replace: 'if (index < OBSERVED_WAITERS) this.#challenge(found.record, living.length);',
+    shownBy: { test: 'test/standalone/virtual/by-hand.test.ts' },
+  },
+  'challenge-unanswered': {
+    rule: 'At its next renewal the owner voids the attempt unless it is current',
+    without:
+      'A restore or a person brings back an entry that its process has given up. It blocks the lock as long as that process lives.',
+    file: 'src/session/session.ts',
+    find: 'if (challenged !== undefined) this.#answer(challenged);',
+    replace: '',
+    shownBy: { test: 'test/standalone/virtual/by-hand.test.ts' },
+  },
+  'challenge-voids-current': {
+    rule: 'the owner voids the attempt unless it is current',
+    without: 'A holder that is asked goes on, but others count its entry as dead.',
+    file: 'src/session/session.ts',
+    find: 'this.#isOver(challenged)',
+    replace: 'challenged.startsWith(this.suffix)',
+    shownBy: { scenario: 'locks', seeds: [1, 40] },
+  },
+  'challenge-does-not-look': {
+    rule: 'the owner reads the record, and has lost the lock if that does not name it',
+    without:
+      'A holder that does not watch its lock never learns that somebody has released it by force.',
+    file: 'src/primitives/lock/holder-entry.ts',
+    find: 'grant.attempt.onChallenge = () => void this.#lookAgain();',
+    replace: '',
+    shownBy: { test: 'test/standalone/virtual/release-by-force.test.ts' },
+  },
+  'challenge-of-the-next-attempt': {
+    rule: 'the owner voids the attempt unless it is current',
+    without:
+      'Somebody asks about an attempt that the process has not made yet. When it does, nobody counts it.',
+    file: 'src/session/session.ts',
+    find: 'count <= this.#allocated',
+    replace: 'count <= this.#allocated + 1',
+    shownBy: { test: 'test/standalone/virtual/by-hand.test.ts' },
+  },
+};

@@ -1,0 +1,239 @@
+import type { Rules } from '../mutant.ts';
+
+export const elections: Rules = {
+  'election-takes-what-is-none': {
+    rule: 'but never a Lease with a `leasehold.dev/role`',
+    without:
+      "An election with the name of a counter takes the counter's Lease for a free one, and writes a leader into it.",
+    file: 'src/protocol/election-lease.ts',
+    find: 'role === undefined',
+    replace: "role !== 'session'",
+    shownBy: { test: 'test/standalone/virtual/election.test.ts' },
+  },
+  'resign-whoever-leads': {
+    rule: "nor another's `holderIdentity`",
+    without:
+      'A late resignation blanks the Lease of the next leader, and a third one leads beside it.',
+    file: 'src/primitives/election/term-lease.ts',
+    find: "if (!this.#isMine(lease)) return { result: 'released' };",
+    replace: "if (!lease.spec?.holderIdentity) return { result: 'released' };",
+    shownBy: { scenario: 'elections', seeds: [1, 40], breaks: ['overlap'] },
+  },
+  'take-over-the-latest-version': {
+    rule: 'or takes it by compare-and-swap',
+    without: 'Two candidates take over, or one does from a leader that has just renewed.',
+    file: 'src/primitives/election/campaign.ts',
+    find: 'const outcome = await (lease ? api.replace(next, limits) : api.create(next, limits));',
+    replace: `
+      const latest = lease && (await api.get(lease.metadata.name));
+      if (latest && latest.kind !== 'done') return latest;
+      const { uid, resourceVersion } = latest?.body.metadata ?? {};
+      const forced = { ...next, metadata: { ...next.metadata, uid, resourceVersion } };
+      const outcome = await (lease ? api.replace(forced, limits) : api.create(next, limits));
+    `,
+    shownBy: { scenario: 'elections', seeds: [1, 40] },
+  },
+  'transitions-not-counted': {
+    rule: 'takes it by compare-and-swap with `leaseTransitions` + 1',
+    without:
+      'A request to resign, which names a term by the count, ends a later term of the same leader.',
+    file: 'src/protocol/election-lease.ts',
+    find: 'leaseTransitions: (lease.spec?.leaseTransitions ?? 0) + 1',
+    replace: 'leaseTransitions: lease.spec?.leaseTransitions ?? 0',
+    shownBy: { scenario: 'elections', seeds: [1, 40] },
+  },
+  'candidate-does-not-wait': {
+    rule: 'after it has seen no renewal for the longer `leaseDuration`',
+    without: 'A candidate takes over while the leader lives.',
+    file: 'src/primitives/election/campaign.ts',
+    find: 'since + Math.max(stated, leaseDuration)',
+    replace: 'since',
+    shownBy: { scenario: 'elections', seeds: [1, 40], breaks: ['overlap'] },
+  },
+  'candidate-waits-for-half': {
+    rule: 'after it has seen no renewal for the longer `leaseDuration`',
+    without: 'A candidate takes over while a leader that is cut off still relies on its term.',
+    file: 'src/primitives/election/campaign.ts',
+    find: 'since + Math.max(stated, leaseDuration)',
+    replace: 'since + Math.max(stated, leaseDuration) / 2',
+    shownBy: { scenario: 'elections', seeds: [1, 40], breaks: ['overlap'] },
+  },
+  'leader-seen-by-resource-version': {
+    rule: 'after it has seen no renewal for the longer `leaseDuration`',
+    without: 'If somebody labels the Lease of a dead leader again and again, nobody takes over.',
+    file: 'src/primitives/election/observe.ts',
+    find: "${renewTime ?? ''}`",
+    replace: "${renewTime ?? ''} ${lease.metadata.resourceVersion ?? ''}`",
+    shownBy: { test: 'test/standalone/virtual/election.test.ts' },
+  },
+  'candidate-trusts-stated-duration': {
+    rule: 'the longer `leaseDuration`, its own or the stated one',
+    without:
+      "Somebody shortens the duration in a living leader's Lease, and a candidate takes over while it leads.",
+    file: 'src/primitives/election/campaign.ts',
+    find: 'since + Math.max(stated, leaseDuration)',
+    replace: 'since + (stated || leaseDuration)',
+    shownBy: { test: 'test/standalone/virtual/election.test.ts' },
+  },
+  'lost-take-over-from-sight': {
+    rule: 'relies on its term until `sentAt` + `renewDeadline`',
+    without: 'A term that was won long ago counts from the moment in which the candidate finds it.',
+    file: 'src/primitives/election/campaign.ts',
+    find: 'isOver ? undefined : { lease, sentAt }',
+    replace: '{ lease, sentAt: context.parts.clock.now() }',
+    shownBy: { test: 'test/standalone/virtual/election.test.ts' },
+  },
+  'term-recognised-by-identity': {
+    rule: 'relies on its term until `sentAt` + `renewDeadline`',
+    without:
+      'A candidate finds its identity in the Lease, of a term that it has lost, and leads although others may take over.',
+    file: 'src/primitives/election/campaign.ts',
+    find: "this.#doubtful.get(lease?.spec?.acquireTime ?? '')",
+    replace: "this.#doubtful.get(lease?.spec?.acquireTime ?? '') ?? context.parts.clock.now()",
+    shownBy: { scenario: 'elections', seeds: [1, 40] },
+  },
+  'term-without-margin': {
+    rule: 'relies on its term until `sentAt` + `renewDeadline`',
+    without:
+      'A leader whose clock is slow leads for a `leaseDuration` by that clock, and the next one begins earlier.',
+    file: 'src/primitives/election/term-lease.ts',
+    find: 'margin: leaseDuration - renewDeadline',
+    replace: 'margin: 0',
+    shownBy: { scenario: 'elections', seeds: [28, 88], breaks: ['overlap'] },
+  },
+  'unsafe-times-accepted': {
+    rule: '`leaseDuration` > `renewDeadline` > 1.2 × `retryPeriod` is enforced',
+    without: 'A leader goes on after another one may have taken over.',
+    file: 'src/primitives/election/options.ts',
+    find: 'if (leaseDuration <= renewDeadline)',
+    replace: 'if (false)',
+    shownBy: { test: 'test/standalone/unit/values.test.ts' },
+  },
+  'term-ignores-acquire-time': {
+    rule: 'The leader knows its term by `uid`, `holderIdentity` and `acquireTime`',
+    without: 'A stopped process and its successor with the same identity renew the same term.',
+    file: 'src/primitives/election/term-lease.ts',
+    find: 'isMine: (read) => this.#isMine(read)',
+    replace: 'isMine: (read) => read.spec?.holderIdentity === settings.identity',
+    shownBy: { test: 'test/standalone/virtual/election.test.ts' },
+  },
+  'term-ignores-holder': {
+    rule: 'The leader knows its term by `uid`, `holderIdentity` and `acquireTime`',
+    without: 'A leader whose Lease was taken over renews that of its successor, and both lead.',
+    file: 'src/primitives/election/term-lease.ts',
+    find: 'isMine: (read) => this.#isMine(read) &&',
+    replace: 'isMine: (read) =>',
+    shownBy: { test: 'test/standalone/virtual/election.test.ts' },
+  },
+  'resigned-term-goes-on': {
+    rule: '`holderIdentity` becomes empty, `leaseDurationSeconds` 1',
+    without:
+      'The release of a leader is on its way, or stored, and the leader relies on its term until the answer.',
+    file: 'src/primitives/election/term-lease.ts',
+    find: 'await this.#tenure.end();',
+    replace: '',
+    also: [
+      {
+        find: "if (outcome !== 'expires') this.#endAnnouncement();",
+        replace: `
+          await this.#tenure.end();
+          if (outcome !== 'expires') this.#endAnnouncement();
+        `,
+      },
+    ],
+    shownBy: { scenario: 'elections', seeds: [1, 40], breaks: ['overlap'] },
+  },
+  'former-leader-by-name': {
+    rule: 'A former leader counts from when it sent its last renewal / two processes may share an identity by mistake',
+    without:
+      'A former leader takes over at once from another process with its identity, which still leads.',
+    file: 'src/primitives/election/term-lease.ts',
+    find: 'sentAt === undefined || resignRequest(lease)',
+    replace: 'lease.spec?.holderIdentity !== this.#candidate.settings.identity',
+    shownBy: { test: 'test/standalone/virtual/former-leader.test.ts' },
+  },
+  'request-to-resign-ignored': {
+    rule: 'At its next renewal the leader stops its work',
+    without: 'Nobody can ask a leader to resign.',
+    file: 'src/primitives/election/term-lease.ts',
+    find: 'if (request) owner.onRequest(request);',
+    replace: '',
+    shownBy: { test: 'test/standalone/virtual/resign.test.ts' },
+  },
+  'resigned-before-its-work-ends': {
+    rule: 'renews until that has ended, and releases the Lease',
+    without: 'The work of a leader that resigns continues while the next one leads.',
+    file: 'src/primitives/election/term.ts',
+    find: `
+      await this.#work;
+      await this.resign();
+    `,
+    replace: 'await this.resign();',
+    shownBy: { test: 'test/standalone/virtual/resign.test.ts' },
+  },
+  'any-request-to-resign': {
+    rule: 'A request for another term does not count',
+    without: 'A request to the last leader ends the term of the present one.',
+    file: 'src/protocol/election-lease.ts',
+    find: 'annotations[RESIGN_ANNOTATION] !== termOf(lease)',
+    replace: 'annotations[RESIGN_ANNOTATION] === undefined',
+    shownBy: { test: 'test/standalone/virtual/resign.test.ts' },
+  },
+  'value-of-whoever-led': {
+    rule: 'count only if `leasehold.dev/term` names the present term',
+    without: 'Clients take the value of a former leader for that of the present one.',
+    file: 'src/protocol/election-lease.ts',
+    find: '|| annotations[TERM_ANNOTATION] !== exactTermOf(lease)',
+    replace: '',
+    shownBy: { test: 'test/standalone/virtual/published.test.ts' },
+  },
+  'better-candidate-does-not-ask': {
+    rule: 'A candidate asks a leader of lower priority to resign',
+    without: 'A candidate that is only a little better never leads.',
+    file: 'src/primitives/election/preemption.ts',
+    find: 'priority >= this.#self.priority',
+    replace: 'priority > this.#self.priority - 2',
+    shownBy: { test: 'test/standalone/virtual/priorities.test.ts' },
+  },
+  'preempts-at-once': {
+    rule: 'when it has seen that term, and has been a candidate, for `preemptAfter`',
+    without: 'The leader changes whenever a better candidate appears for a moment.',
+    file: 'src/primitives/election/preemption.ts',
+    find: 'Math.max(this.#since, mayLeadFrom) + this.#settings.preemptAfter',
+    replace: 'mayLeadFrom',
+    shownBy: { test: 'test/standalone/virtual/priorities.test.ts' },
+  },
+  'leader-without-a-priority-is-asked': {
+    rule: 'It does not ask a leader without a priority',
+    without:
+      'Candidates ask a leader of another library again and again, which does not understand that.',
+    file: 'src/primitives/election/preemption.ts',
+    find: 'priority === undefined ||',
+    replace: 'priority !== undefined &&',
+    shownBy: { test: 'test/standalone/virtual/priorities.test.ts' },
+  },
+  'leaves-it-to-a-better-one-for-ever': {
+    rule: 'It first leaves this to a better candidate, if one is listed, for two `retryPeriod`',
+    without: 'A listed candidate that cannot lead keeps all others from leading.',
+    file: 'src/primitives/election/preemption.ts',
+    find: '!this.#hasGivenWay && (await this.#isBetterListed())',
+    replace: 'await this.#isBetterListed()',
+    shownBy: { test: 'test/standalone/virtual/priorities.test.ts' },
+  },
+  'sick-candidate-leads': {
+    rule: 'An unhealthy process does not take the Lease',
+    without: 'A candidate leads that cannot do the work.',
+    file: 'src/primitives/election/own-candidate.ts',
+    find: 'this.#isChecked ? this.#healthySince : undefined',
+    replace: 'this.#isChecked ? (this.#healthySince ?? this.#now) : undefined',
+    shownBy: { test: 'test/standalone/virtual/health.test.ts' },
+  },
+  'sick-leader-goes-on': {
+    rule: 'If the work has not ended after a `renewDeadline`, the term is lost',
+    without: 'A process that hangs leads for ever, although it knows that it is unhealthy.',
+    file: 'src/primitives/election/term.ts',
+    find: 'void this.lease.end();',
+    replace: '',
+    shownBy: { test: 'test/standalone/virtual/health.test.ts' },
+  },
+};

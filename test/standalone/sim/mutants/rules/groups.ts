@@ -1,0 +1,62 @@
+import type { Rules } from '../mutant.ts';
+
+export const groups: Rules = {
+  'members-follow-nobody': {
+    rule: 'Each member observes the sessions of the next two',
+    without: 'A dead process stays a member, and its shards have no owner.',
+    file: 'src/primitives/group/neighbors.ts',
+    find: 'others.slice(0, most)',
+    replace: '[]',
+    shownBy: { scenario: 'shards', seeds: [1, 10] },
+  },
+  'members-of-before-stay': {
+    rule: "If the record's version goes back (a restore of etcd), it challenges them",
+    without:
+      'A restore of etcd brings back a former member, which stays as long as its process lives.',
+    file: 'src/primitives/group/neighbors.ts',
+    find: 'view.version < this.#version',
+    replace: 'false',
+    shownBy: { test: 'test/standalone/virtual/group.test.ts' },
+  },
+  'shard-given-up-at-once': {
+    rule: 'The present owner works until somebody waits',
+    without: 'A shard is idle until its next owner takes it.',
+    file: 'src/primitives/shards/shard-worker.ts',
+    find: 'if (!this.holds && !isMember) {',
+    replace: 'if (!this.#moving) {',
+    shownBy: { test: 'test/standalone/virtual/shards.test.ts' },
+  },
+  'shard-given-up-before-its-work-ends': {
+    rule: 'releases the lock when its work has ended',
+    without: 'The next owner begins while the work of the last one still stops.',
+    file: 'src/primitives/shards/shard-worker.ts',
+    find: 'await resultOf(() => this.#context.work(owned));',
+    replace: 'await Promise.race([resultOf(() => this.#context.work(owned)), firstAbort(signal)]);',
+    shownBy: { scenario: 'shards', seeds: [1, 10], breaks: ['overlap'] },
+  },
+  'deadlock-by-old-renewals': {
+    rule: 'sessions with three new renewals',
+    without:
+      'A wait fails because of another one that has ended. The session lists that until its next renewal, and its entry may stay even longer.',
+    file: 'src/primitives/lock/deadlock-watch.ts',
+    find: 'const RENEWALS = 3;',
+    replace: 'const RENEWALS = 0;',
+    shownBy: { test: 'test/standalone/virtual/deadlock.test.ts' },
+  },
+  'deadlock-of-what-is-not-awaited': {
+    rule: 'waits that keep their holds, and so none of kind `inside`',
+    without: 'A wait fails because of one that began inside a run, which continues without it.',
+    file: 'src/primitives/lock/deadlock-watch.ts',
+    find: "other.kind !== 'inside' && !isLater(other)",
+    replace: '!isLater(other)',
+    shownBy: { test: 'test/standalone/virtual/deadlock.test.ts' },
+  },
+  'deadlock-ends-all-waits': {
+    rule: 'so that one of each circle ends',
+    without: 'All waits of a circle fail, and begin again at the same time.',
+    file: 'src/primitives/lock/deadlock-watch.ts',
+    find: 'compare(locks, other, wait) > 0',
+    replace: 'false',
+    shownBy: { test: 'test/standalone/virtual/deadlock.test.ts' },
+  },
+};

@@ -1,0 +1,493 @@
+import type { Rules } from '../mutant.ts';
+
+/** These quote docs/server-protocol.md. */
+export const lockServers: Rules = {
+  'server-speaks-without-its-lock': {
+    rule: 'Right before it sends anything, a server checks that its hold of the partition is valid',
+    without:
+      'A server that is cut off from the API servers confirms locks that the next owner grants to others.',
+    file: 'src/lock-server/server/connection.ts',
+    find: 'this.#owner.mayAnswerFor(speaksFor)',
+    replace: 'this.#owner.mayAnswerFor(0)',
+    shownBy: { test: 'test/standalone/unit/server-connection.test.ts' },
+  },
+  'server-answers-after-its-release': {
+    rule: 'The owner stops answering. / Then it releases the lock',
+    without:
+      'A server whose Pod was deleted by force releases its part of the locks, and still grants them while the next owner does.',
+    file: 'src/lock-server/server/serve.ts',
+    find: 'const isValid = (): boolean => owned.valid;',
+    replace: 'const isValid = (): boolean => true;',
+    also: [
+      {
+        find: 'const named = host.end(partition);',
+        replace: `
+          if (!owned.valid) {
+            clock.schedule(1_000, () => host.end(partition));
+            return;
+          }
+          const named = host.end(partition);
+        `,
+      },
+    ],
+    shownBy: { test: 'test/standalone/virtual/server-deletion.test.ts' },
+  },
+  'server-begin-forgets-the-names': {
+    rule: 'keeps the names on the list, each with any lock',
+    without: 'If the next owner crashes, too, the one after it does not wait for clients.',
+    file: 'src/lock-server/server/partition-term.ts',
+    find: 'clients: stored?.clients && withAnyLock(stored.clients.keys()),',
+    replace: 'clients: new Map(),',
+    shownBy: { test: 'test/standalone/virtual/lock-server-crash.test.ts' },
+  },
+  'server-serves-unnamed-clients': {
+    rule: 'The Lease names a client before the server handles its first request for a lock',
+    without: 'The server crashes before that, and the next one grants the lock to another client.',
+    file: 'src/lock-server/server/admission.ts',
+    find: 'if (this.#named.add(client)) {',
+    replace: 'if (this.#named.add(client) || this.#named) {',
+    shownBy: { test: 'test/standalone/virtual/lock-server-crash.test.ts' },
+  },
+  'server-lets-some-messages-pass': {
+    rule: 'What the client says later waits, too',
+    without:
+      'A client asks for a lock and gives up. The server hears that first, and grants a lock that nobody releases.',
+    file: 'src/lock-server/server/admission.ts',
+    find: 'if (waiting) {',
+    replace: 'if (waiting && asksForLocks(message)) {',
+    shownBy: { test: 'test/standalone/unit/server-host.test.ts' },
+  },
+  'server-ignores-the-list-under-way': {
+    rule: 'Until a new list is confirmed, only clients on both lists count as named',
+    without:
+      'A client comes back while a list without it is written. The server crashes, and others get its locks.',
+    file: 'src/lock-server/server/named.ts',
+    find: '!this.#sent?.names || mayHaveAny(this.#sent.names, client)',
+    replace: 'true',
+    shownBy: { test: 'test/standalone/unit/server-named.test.ts' },
+  },
+  'server-lists-only-who-waits': {
+    rule: 'A name leaves the list when the server has forgotten the client',
+    without: 'The next client that comes replaces those who hold locks on the list.',
+    file: 'src/lock-server/server/named.ts',
+    find: 'new Map(this.#clients) : undefined',
+    replace: 'new Map([...this.#waiting].map((name) => [name, ANY_LOCK])) : undefined',
+    shownBy: { test: 'test/standalone/virtual/lock-server-crash.test.ts' },
+  },
+  'server-takes-quiet-clients-for-named': {
+    rule: 'Then it must be named again before its next request',
+    without:
+      'A client gets another lock after a while. The server crashes, and the next one grants that lock to others.',
+    file: 'src/lock-server/server/named.ts',
+    find: 'left !== undefined && left.held === undefined',
+    replace: 'left !== undefined',
+    shownBy: { test: 'test/standalone/virtual/quiet-clients.test.ts' },
+  },
+  'server-lists-what-quiet-clients-hold': {
+    rule: 'those that it holds or waits for',
+    without:
+      'A client that has waited for long is granted the lock. The server crashes, and the next one grants it to others.',
+    file: 'src/lock-server/server/partition.ts',
+    find: 'return new Set(entries.map(({ lock }) => hashOf(lock.name)));',
+    replace: `
+      const held = entries.filter(({ holds }) => holds);
+      return new Set(held.map(({ lock }) => hashOf(lock.name)));
+    `,
+    shownBy: { test: 'test/standalone/virtual/quiet-clients.test.ts' },
+  },
+  'server-takes-missing-clients-for-quiet': {
+    rule: 'No client counts as quiet during a recovery',
+    without:
+      'A client has still not reported what it holds, and is listed without locks. If this owner crashes, too, others get them.',
+    file: 'src/lock-server/server/admission.ts',
+    find: 'if (this.#lookedAt === undefined) return;',
+    replace: 'this.#lookedAt ??= clock.now();',
+    shownBy: { test: 'test/standalone/virtual/quiet-clients.test.ts' },
+  },
+  'server-takes-the-list-for-removed': {
+    rule: 'It serves unnamed clients when that is confirmed',
+    without: 'The server crashes, and the next one finds the old list, which lacks them.',
+    file: 'src/lock-server/server/named.ts',
+    find: 'if (this.#stored && !mayHaveAny(this.#stored, client)) return false;',
+    replace: `
+      if (this.#sent && !this.#sent.names) return true;
+      if (this.#stored && !mayHaveAny(this.#stored, client)) return false;
+    `,
+    shownBy: { test: 'test/standalone/unit/server-named.test.ts' },
+  },
+  'server-leaves-the-list-of-others': {
+    rule: 'A server removes a list / that others have edited',
+    without: 'Somebody brings back an old Lease, and the next owner believes its list.',
+    file: 'src/lock-server/server/partition-term.ts',
+    find: 'isOwn ? next : { ...stored, clients: undefined }',
+    replace: 'isOwn ? next : stored',
+    shownBy: { test: 'test/standalone/virtual/lock-server-crash.test.ts' },
+  },
+  'server-lists-whom-it-knows': {
+    rule: 'If it does not know all clients itself / it writes no list',
+    without:
+      'A server that ends soon after a crash lists only the clients that have found it. The next owner grants the locks of the others.',
+    file: 'src/lock-server/server/partition.ts',
+    find: 'if (this.isRecovering && !this.#awaited) return undefined;',
+    replace: '',
+    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+  },
+  'server-epoch-by-clock': {
+    rule: 'Before its first answer it writes a higher epoch into the Lease of the partition',
+    without:
+      'If the clock of the next owner is behind, its fences are lower. Resources refuse the holder, and accept stale writers.',
+    file: 'src/lock-server/server/partition-term.ts',
+    find: 'Math.max((stored?.epoch ?? 0) + 1, epoch)',
+    replace: 'Math.max(1, epoch)',
+    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+  },
+  'server-keeps-what-is-left-out': {
+    rule: 'The server frees what the hello leaves out',
+    without:
+      'A client releases a lock while its connection is broken, and the lock stays taken for ever.',
+    file: 'src/lock-server/server/partition.ts',
+    find: `
+      this.#remove(entry);
+      touched.add(entry.lock);
+    `,
+    replace: 'touched.add(entry.lock);',
+    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+  },
+  'server-reads-old-connections': {
+    rule: 'it reads nothing more from the earlier one',
+    without: "A late hello does not name the client's latest grants, and others get those locks.",
+    file: 'src/lock-server/server/partition-host.ts',
+    find: 'client?.connection === connection ? client : undefined',
+    replace: 'client',
+    also: [{ find: 'known?.connection?.destroy();', replace: '' }],
+    shownBy: { test: 'test/standalone/unit/server-host.test.ts' },
+  },
+  'server-accepts-claims-at-any-time': {
+    rule: 'It accepts a hold that it does not know only during its recovery',
+    without: 'A client that was away goes on with a lock that others have had since.',
+    file: 'src/lock-server/server/partition.ts',
+    find: 'this.#mayClaim(client, claim[1]) &&',
+    replace: '',
+    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+  },
+  'served-validity-from-answer': {
+    rule: '`sentAt` is when it sent the last answered message',
+    without:
+      'A process that was stopped reads an old answer, and relies on locks for longer than the server remembers them.',
+    file: 'src/lock-server/client/seat.ts',
+    find: 'sentAt + COUNTS * this.link.ttl',
+    replace: 'this.clock.now() + COUNTS * this.link.ttl',
+    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+  },
+  'served-hold-without-session': {
+    rule: "All holds also need the client's session to be valid",
+    without:
+      'Others take a blank session as proof that its process relies on no locks, but it does.',
+    file: 'src/lock-server/client/seat.ts',
+    find: 'Math.min(this.#validUntil, this.service.sessionValidUntil)',
+    replace: 'this.#validUntil',
+    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+  },
+  'served-validity-by-timer': {
+    rule: 'The client relies on its holds in a partition until `sentAt` + 80 % of it',
+    without:
+      'The timers of a stopped process do not fire, and it goes on with locks that others have.',
+    file: 'src/lock-server/client/seat.ts',
+    find: 'if (this.clock.now() < this.validUntil) return true;',
+    replace: 'if (this.#validUntil > 0) return true;',
+    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+  },
+  'served-grant-that-was-taken': {
+    rule: 'A grant that is taken back before the client relies on it does not count',
+    without: 'Somebody takes a lock by force, and two processes hold it, one of them for ever.',
+    file: 'src/lock-server/client/seat.ts',
+    find: "want?.state !== 'waits' && want?.state !== 'granted'",
+    replace: 'true',
+    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+  },
+  'server-forgets-too-early': {
+    rule: 'The server forgets a client, and frees its locks, when it has read nothing from it for the longest TTL',
+    without: 'Another process gets the lock while the client relies on the last answer.',
+    file: 'src/lock-server/server/partition-host.ts',
+    find: 'now - client.heardAt >= this.#options.ttl',
+    replace: 'now - client.heardAt >= this.#options.ttl / 2',
+    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+  },
+  'server-promise-forgotten': {
+    rule: 'for the longest TTL that any owner of the partition has promised',
+    without:
+      'A server with a shorter TTL forgets clients that rely on the longer TTL of the last owner.',
+    file: 'src/lock-server/server/partition-term.ts',
+    find: 'ttl: mayRely ? found.ttl : this.#ttl',
+    replace: 'ttl: this.#ttl',
+    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+  },
+  'server-takes-missing-for-dead': {
+    rule: 'A missing session and a closed connection prove nothing',
+    without: 'Somebody deletes the session of a living client, and others get its locks at once.',
+    file: 'src/lock-server/server/serve.ts',
+    find: 'const UNSEEN_SECONDS = 3_600;',
+    replace: 'const UNSEEN_SECONDS = 0;',
+    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+  },
+  'server-grants-before-recovery': {
+    rule: 'A new owner grants nothing until the longest TTL that any owner has promised has passed',
+    without:
+      'The server crashes, and clients that have not found the next owner yet lose their locks.',
+    file: 'src/lock-server/server/partition-host.ts',
+    find: 'clock.schedule(recoverFor,',
+    replace: 'clock.schedule(0,',
+    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+  },
+  'server-waits-for-no-holder': {
+    rule: 'The recovery ends earlier when everybody on the list has said hello or goodbye, or is proven dead',
+    without: 'In a rolling update, clients that find the next owner late lose their locks.',
+    file: 'src/lock-server/server/awaited.ts',
+    find: 'if (left.held?.size === 0) continue;',
+    replace: 'continue;',
+    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+  },
+  'server-believes-the-first-claim': {
+    rule: 'If claims contradict each other, the later grants count',
+    without: 'A late claim takes the lock from a process that was granted it since.',
+    file: 'src/lock-server/server/partition.ts',
+    find: 'mayHold({ holders: later }, mode, weight, of)',
+    replace: 'mayHold(lock, mode, weight, of)',
+    shownBy: { test: 'test/standalone/unit/server-partition.test.ts' },
+  },
+  'server-shares-the-fence-of-the-writer': {
+    rule: 'A downgrade gives the holder a new token',
+    without:
+      'The holder becomes a reader beside others, and resources still accept its late writes.',
+    file: 'src/lock-server/server/partition.ts',
+    find: `
+      entry.mode = 'shared';
+      this.#count(entry);
+    `,
+    replace: "entry.mode = 'shared';",
+    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+  },
+  'server-believes-a-missing-list': {
+    rule: 'or without that Lease, nobody knows them',
+    without:
+      'Somebody deletes the Lease of a partition, and the next owner grants locks that clients hold.',
+    file: 'src/lock-server/server/partition-term.ts',
+    find: 'written, before?.clients)',
+    replace: 'written, before ? before.clients : new Map())',
+    shownBy: { test: 'test/standalone/virtual/lock-server-crash.test.ts' },
+  },
+  'server-names-no-waiting-clients': {
+    rule: 'The Lease names a client before the server handles its first request for a lock',
+    without:
+      'A client that says hello with nothing but a wait is granted the lock. The server crashes, and the next one grants it to others.',
+    file: 'src/lock-server/server/admission.ts',
+    find: 'message[3].length + message[4].length > 0',
+    replace: 'message[3].length > 0',
+    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+  },
+  'server-answers-while-it-hands-over': {
+    rule: 'The owner stops answering',
+    without:
+      'A client is granted a lock while the server writes its last list. The next owner grants it to others.',
+    file: 'src/lock-server/server/serve.ts',
+    find: 'const named = host.end(partition);',
+    replace: 'const named = [];',
+    also: [
+      { find: 'clients && withIdle(clients, named));', replace: 'clients); host.end(partition);' },
+    ],
+    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+  },
+  'server-lists-no-waits': {
+    rule: 'Then it writes which locks each client holds or waits for',
+    without: 'A newcomer is granted a lock before those who have waited find the next owner.',
+    file: 'src/lock-server/server/partition.ts',
+    find: 'waited: hashes(false)',
+    replace: 'waited: new Set()',
+    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+  },
+  'server-lists-whom-it-has-heard': {
+    rule: 'Those who have still not reported stay on the list',
+    without:
+      'Servers end one after the other, and a client that has found none of them loses its locks to others.',
+    file: 'src/lock-server/server/partition.ts',
+    find: 'new Map(this.#awaited?.clients)',
+    replace: 'new Map()',
+    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+  },
+  'server-writes-over-later-lists': {
+    rule: 'a late write fails by its version',
+    without:
+      'The last list of a server arrives when the next one has clients, and the owner after that does not know them.',
+    file: 'src/lock-server/server/partition-term.ts',
+    find: `
+      return { write: () => api.replace(text), done };
+        });
+      }
+    `,
+    replace: `
+      const { uid, annotations } = text.metadata;
+      const write = () => api.patch(this.#name, { metadata: { uid, annotations } });
+      return { write, done }; }); }
+    `,
+    shownBy: { test: 'test/standalone/virtual/lock-server-crash.test.ts' },
+  },
+  'server-drops-what-it-may-not-say': {
+    rule: 'If not, it closes that connection',
+    without: 'A client never learns of its grant, and the lock stays taken.',
+    file: 'src/lock-server/server/connection.ts',
+    find: `
+      this.destroy();
+      return;
+    `,
+    replace: 'return;',
+    shownBy: { test: 'test/standalone/unit/server-connection.test.ts' },
+  },
+  'server-takes-any-hello': {
+    rule: 'It names the epoch, and counts for no other',
+    without:
+      'A hello that was long on its way is taken for all that a client holds, which has other locks since.',
+    file: 'src/lock-server/server/partition-host.ts',
+    find: 'if (epoch !== partition.epoch) return;',
+    replace: '',
+    shownBy: { test: 'test/standalone/unit/server-host.test.ts' },
+  },
+  'served-hello-with-business-only': {
+    rule: 'So a client says hello even if it has nothing there any more',
+    without:
+      'A client gives up its only lock while it has no connection, and the lock stays taken for ever.',
+    file: 'src/lock-server/client/seat.ts',
+    find: `
+      this.#cancelPatience = undefined;
+      this.#hello(link);
+    `,
+    replace: `
+      this.#cancelPatience = undefined;
+      if ([...this.#those('waits', 'granted', 'holds')].length > 0) this.#hello(link);
+    `,
+    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+  },
+  'server-repeats-no-grant': {
+    rule: 'It repeats a grant for which the client still waits',
+    without:
+      'A connection breaks with a grant on its way, and the client waits for ever for a lock that it has.',
+    file: 'src/lock-server/server/partition.ts',
+    find: 'this.#tellGrant(known);',
+    replace: ';',
+    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+  },
+  'server-counts-parts-of-a-hello': {
+    rule: 'which count when the last one has been read',
+    without:
+      'A client with many locks connects again, and each part of its hello frees the locks of the others.',
+    file: 'src/lock-server/server/partition-host.ts',
+    find: 'if (!isLast) {',
+    replace: 'if (false) {',
+    shownBy: { test: 'test/standalone/virtual/lock-server-clients.test.ts' },
+  },
+  'served-by-any-server': {
+    rule: 'It extends no others',
+    without:
+      'A client is cut off from the server that has its lock, and relies on it because another server answers.',
+    file: 'src/lock-server/client/service.ts',
+    find: 'if (seat?.link === link) seat.confirmed(sentAt, epoch);',
+    replace: 'for (const each of this.#seats) each.confirmed(sentAt, epoch);',
+    also: [
+      {
+        file: 'src/lock-server/client/seat.ts',
+        find: 'epoch !== this.#epoch || !this.#isHeard',
+        replace: '!this.#isHeard',
+      },
+    ],
+    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+  },
+  'served-by-the-last-owner': {
+    rule: 'A client ignores grants and losses that come on another connection',
+    without:
+      'A server grants a lock, loses or hands over its partition, and its answer comes late. Others have the lock by then.',
+    file: 'src/lock-server/client/service.ts',
+    find: 'if (seat?.link === link) seat.told(message);',
+    replace: 'seat?.told(message);',
+    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+  },
+  'served-grant-without-validity': {
+    rule: 'the client first waits for the answer to a heartbeat',
+    without: 'A process that stood still reads an old grant of a lock that others have now.',
+    file: 'src/lock-server/client/seat.ts',
+    find: `
+      if (this.clock.now() < this.validUntil) {
+        this.#give(want);
+      }
+    `,
+    replace: `
+      if (true) {
+        this.#give(want);
+      }
+    `,
+    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+  },
+  'served-hold-comes-back': {
+    rule: 'A hold that has expired stays lost',
+    without:
+      'A program has been told that it lost a lock, and holds it again when its connection is back.',
+    file: 'src/lock-server/client/seat.ts',
+    find: `
+      for (const want of this.#those('holds')) {
+        this.#lose(want, 'no lock server has confirmed it in time');
+      }
+    `,
+    replace: '',
+    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+  },
+  'served-lost-hold-freed-at-once': {
+    rule: 'The client frees it only after a **grace period**',
+    without: 'Another process gets the lock while the work under the lost hold is still stopping.',
+    file: 'src/lock-server/client/seat.ts',
+    find: 'if (hold) this.#gracePeriods.start(',
+    replace: 'if (!hold) this.#gracePeriods.start(',
+    shownBy: { scenario: 'servers', seeds: [1, 20], breaks: ['margin'] },
+  },
+  'served-hello-during-grace-period': {
+    rule: 'it postpones its hello for that partition',
+    without: 'The client reconnects, and its hello frees a lock whose work is still stopping.',
+    file: 'src/lock-server/client/seat.ts',
+    find: 'if (this.#hasStopping) {',
+    replace: 'if (false) {',
+    shownBy: { test: 'test/standalone/virtual/grace-period.test.ts' },
+  },
+  'served-goodbye-during-grace-period': {
+    rule: 'After the loss of its session it postpones its goodbye',
+    without:
+      'The Pod is deleted by force, and others get its locks while its work is still stopping.',
+    file: 'src/lock-server/client/service.ts',
+    find: 'await Promise.all(gracePeriods);',
+    replace: '',
+    shownBy: { test: 'test/standalone/virtual/grace-period.test.ts' },
+  },
+  'served-goodbye-too-early': {
+    rule: 'a goodbye, which the client sends when it has dropped everything',
+    without: 'A client closes, and others get its locks while its work continues.',
+    file: 'src/lock-server/client/service.ts',
+    find: 'this.#isClosed = true;',
+    replace: `
+      this.#isClosed = true;
+      for (const link of this.#links.values()) link.send(['bye']);
+    `,
+    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+  },
+  'server-takes-closed-for-dead': {
+    rule: 'a closed connection prove nothing',
+    without: 'A connection breaks, and others get the locks of a client that lives.',
+    file: 'src/lock-server/server/partition-host.ts',
+    find: 'client.connection = undefined;',
+    replace: 'this.#forget(client);',
+    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+  },
+  'server-gives-new-tickets': {
+    rule: 'It keeps the ticket whoever owns the partition',
+    without: 'After a handover waiters queue in the order in which they find the next owner.',
+    file: 'src/lock-server/server/partition.ts',
+    find: 'epoch === 0 || epoch > this.epoch',
+    replace: 'true',
+    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+  },
+};

@@ -1,0 +1,233 @@
+import type { Rules } from '../mutant.ts';
+
+export const locks: Rules = {
+  'attempt-id-reused': {
+    rule: "the session's 8 hex digits and a counter, new for each acquisition",
+    without:
+      'A late request of one attempt acts for the next one. If the process disowns the first one, the next one counts as disowned, too.',
+    file: 'src/session/session.ts',
+    find: 'this.#allocated += 1;',
+    replace: 'if (this.#attempts.size > 0 || this.#allocated === 0) this.#allocated += 1;',
+    shownBy: { scenario: 'locks', seeds: [1, 40] },
+  },
+  'newer-version-dropped': {
+    rule: 'Clients wait for entries of a newer version, and never change them',
+    without:
+      'An old client cannot tell whether an entry of a newer version is dead, and drops it while it lives.',
+    file: 'src/protocol/settle.ts',
+    find: '(entry.version <= FORMAT_VERSION && isDead(entry))',
+    replace: 'entry.version > FORMAT_VERSION || isDead(entry)',
+    shownBy: { test: 'test/standalone/virtual/record.test.ts' },
+  },
+  'queue-by-id': {
+    rule: 'The queue is sorted by `seen`, then attempt id',
+    without: 'The waiter with the lowest session id is served first, whenever it came.',
+    file: 'src/protocol/record.ts',
+    find: 'return left === right ? byId(a, b) : left < right ? -1 : 1;',
+    replace: 'return left === right || left !== 0n ? byId(a, b) : -1;',
+    shownBy: { scenario: 'locks', seeds: [1, 40] },
+  },
+  'foreign-lease-taken': {
+    rule: 'A Lease with neither the role `lock` nor an entry, or with a `spec.strategy`, belongs to something else. Clients never write it',
+    without:
+      "A client adds a queue to the Lease of an election with the lock's name, and deletes it later.",
+    file: 'src/protocol/record.ts',
+    find: "(role !== 'lock' && (role !== undefined || entries === 0)) || lease.spec?.strategy",
+    replace: "role === 'session'",
+    shownBy: { test: 'test/standalone/virtual/record.test.ts' },
+  },
+  'unreadable-holder-ignored': {
+    rule: 'An unreadable holder entry blocks the lock until somebody removes it',
+    without:
+      'Somebody garbles the annotation of a living holder, and the next waiter is granted the lock beside it.',
+    file: 'src/protocol/settle.ts',
+    find: 'record.unreadableHolders.length > 0',
+    replace: 'false',
+    also: [
+      { file: 'src/primitives/lock/place.ts', find: 'record.unreadableHolders[0]', replace: 'undefined' },
+    ],
+    shownBy: { test: 'test/standalone/virtual/record.test.ts' },
+  },
+  'unreadable-queue-blocks': {
+    rule: 'Clients ignore an unreadable queue entry',
+    without: 'Somebody garbles the annotation of a waiter, and nobody gets the lock again.',
+    file: 'src/protocol/settle.ts',
+    find: 'record.unreadableHolders.length > 0',
+    replace: 'record.unreadableHolders.length + record.unreadableQueue.length > 0',
+    shownBy: { test: 'test/standalone/virtual/record.test.ts' },
+  },
+  'grant-by-session': {
+    rule: 'has its attempt id, session and `uid` as a holder',
+    without:
+      'An attempt is over, and its release is on the way. The next attempt of the process takes the old grant for its own.',
+    file: 'src/primitives/lock/place.ts',
+    find: 'record.holders.find((entry) => entry.id === id)',
+    replace: 'record.holders.find((entry) => entry.session === session.name)',
+    shownBy: { scenario: 'doubt', seeds: [1, 60] },
+  },
+  'no-check-after-reading': {
+    rule: 'holds, if its session is valid after it has read this',
+    without:
+      'A process stops for a while after it has read its grant. Then it holds a lock that others have had since.',
+    file: 'src/primitives/lock/acquisition.ts',
+    find: 'grant && session.valid',
+    replace: 'grant',
+    shownBy: { scenario: 'locks', seeds: [393, 693] },
+  },
+  'watch-is-trusted': {
+    rule: 'waits for an event, a death, or the next poll',
+    without:
+      'If a connection breaks without a sign, its watch stays silent, and the waiter waits for ever.',
+    file: 'src/primitives/lock/acquisition.ts',
+    find: 'const POLL_MS = 60_000;',
+    replace: 'const POLL_MS = 1e12;',
+    also: [{ find: 'const POLL_NEXT_MS = 12_000;', replace: 'const POLL_NEXT_MS = 1e12;' }],
+    shownBy: { test: 'test/standalone/virtual/record.test.ts' },
+  },
+  'dead-are-kept': {
+    rule: 'It removes holders and waiters that are dead, void or leaving',
+    without: 'A dead holder keeps its lock.',
+    file: 'src/protocol/settle.ts',
+    find: 'entry.version <= FORMAT_VERSION && isDead(entry)',
+    replace: 'entry.version > FORMAT_VERSION && isDead(entry)',
+    shownBy: { scenario: 'locks', seeds: [1, 40] },
+  },
+  'grant-beside-holder': {
+    rule: 'grants the lock to the first in the queue, as far as the modes allow',
+    without: 'A waiter is granted the lock beside a holder.',
+    file: 'src/protocol/mode.ts',
+    find: 'return holders.length === 0;',
+    replace: 'return holders.length <= 1;',
+    shownBy: { scenario: 'locks', seeds: [1, 40] },
+  },
+  'grant-from-the-end': {
+    rule: 'grants the lock to the first in the queue',
+    without: 'The last waiter is served first.',
+    file: 'src/protocol/settle.ts',
+    find: 'const entry of record.queue',
+    replace: 'const entry of [...record.queue].reverse()',
+    shownBy: { scenario: 'locks', seeds: [1, 40] },
+  },
+  'empty-record-is-kept': {
+    rule: 'It deletes the record if nobody is left',
+    without: 'Each lock leaves a Lease without a holder, which nobody takes.',
+    file: 'src/protocol/settle.ts',
+    find: 'holders.length === 0 && waiting === 0 && !blocked && !record.resized',
+    replace: 'record.holders.length + record.queue.length === 0',
+    also: [{ find: "return { action: 'delete' };", replace: "return { action: 'none' };" }],
+    shownBy: { scenario: 'locks', seeds: [1, 40] },
+  },
+  'delete-the-latest-version': {
+    rule: 'The client writes the result by compare-and-swap: a PUT or DELETE with `uid` and `resourceVersion`',
+    without: 'A release deletes a record that others have joined, or hold.',
+    file: 'src/kube/lease/write-record.ts',
+    find: 'const outcome = await api.remove(record.lease);',
+    replace: `
+      const read = await api.get(record.lease.metadata.name);
+      if (read.kind !== 'done') return { outcome: read, lease: undefined };
+      const outcome = await api.remove(read.body);
+    `,
+    shownBy: { scenario: 'locks', seeds: [1, 40] },
+  },
+  'settle-on-the-latest-version': {
+    rule: 'The client writes the result by compare-and-swap: a PUT or DELETE with `uid` and `resourceVersion`',
+    without: 'A settlement that was computed from an old record undoes later grants and joins.',
+    file: 'src/kube/lease/write-record.ts',
+    find: 'const outcome = await api.replace(next,',
+    replace: `
+      const read = await api.get(next.metadata.name);
+      if (read.kind !== 'done') return { outcome: read, lease: undefined };
+      const { uid, resourceVersion } = read.body.metadata;
+      const latest = { ...next, metadata: { ...next.metadata, uid, resourceVersion } };
+      const outcome = await api.replace(latest,
+    `,
+    shownBy: { scenario: 'locks', seeds: [1, 40] },
+  },
+  'put-without-uid': {
+    rule: 'a PUT or DELETE with `uid` and `resourceVersion`',
+    without:
+      'A PUT creates a Lease that is missing, so a late grant or renewal brings back a deleted one.',
+    file: 'src/kube/lease/lease-api.ts',
+    find: "return send(lease.metadata.name, { method: 'PUT', body: complete(lease) }, limits);",
+    replace: `
+      const { uid: _, ...metadata } = lease.metadata;
+      const body = complete({ ...lease, metadata });
+      return send(lease.metadata.name, { method: 'PUT', body }, limits);
+    `,
+    shownBy: { scenario: 'locks', seeds: [1, 40] },
+  },
+  'delete-without-version': {
+    rule: 'a DELETE if nobody waits / a PUT or DELETE with `uid` and `resourceVersion`',
+    without:
+      'A DELETE of an old version removes the entries of those who have joined or been granted the lock since.',
+    file: 'src/kube/lease/lease-api.ts',
+    find: 'preconditions: { uid, resourceVersion }',
+    replace: 'preconditions: { uid }',
+    shownBy: { scenario: 'locks', seeds: [1, 40] },
+  },
+  'release-competes-for-ever': {
+    rule: 'After five conflicts or refusals in a row / it removes its entry by a patch without a `resourceVersion`, and a waiter settles',
+    without:
+      'If a controller edits the lock all the time, a holder that has released stays in the record.',
+    file: 'src/primitives/lock/release.ts',
+    find: 'const MOST_REFUSALS = 5;',
+    replace: 'const MOST_REFUSALS = 1e9;',
+    shownBy: { test: 'test/standalone/virtual/by-hand.test.ts' },
+  },
+  'withdrawal-removes-holder': {
+    rule: 'A merge patch removes the queue entry, and never a holder entry',
+    without:
+      'A waiter leaves a full queue for a while, and is granted the lock meanwhile. It holds, but its entry is removed.',
+    file: 'src/primitives/lock/writes.ts',
+    find: 'annotations: { [QUEUE_PREFIX + attempt.id]: null }',
+    replace:
+      'annotations: { [QUEUE_PREFIX + attempt.id]: null, [HOLDER_PREFIX + attempt.id]: null }',
+    shownBy: { test: 'test/standalone/virtual/record.test.ts' },
+  },
+  'cancel-ignores-grant': {
+    rule: 'If the answer shows that it was granted meanwhile, the client releases it',
+    without:
+      'The lock is granted to a wait that has just been cancelled, and stays with it as long as the process lives.',
+    file: 'src/primitives/lock/acquisition.ts',
+    find: 'joinedUid !== undefined || this.#attempt.doubtful',
+    replace: 'joinedUid === undefined && this.#attempt.doubtful',
+    shownBy: { scenario: 'doubt', seeds: [61, 160] },
+  },
+  'free-lock-is-not-settled': {
+    rule: 'has no holder, or a dead or void one',
+    without:
+      'A holder that meets conflicts takes only its own entry out, and nobody grants the lock.',
+    file: 'src/primitives/lock/observation.ts',
+    find: 'const freed = record.holders.length === 0 ||',
+    replace: 'const freed =',
+    also: [{ find: 'settlement.granted.length > 0;', replace: 'record.holders.length > 0;' }],
+    shownBy: { test: 'test/standalone/virtual/guarded.test.ts' },
+  },
+  'try-does-not-settle': {
+    rule: 'has no holder, or a dead or void one',
+    without: 'Processes that only try never get the lock of a dead holder.',
+    file: 'src/primitives/lock/try-once.ts',
+    find: "if (settlement.action === 'none') return { result: 'taken' };",
+    replace: "if (record.holders.length > 0) return { result: 'taken' };",
+    shownBy: { test: 'test/standalone/virtual/death.test.ts' },
+  },
+  'release-leaves-its-queue-entry': {
+    rule: 'the holder patches out a late queue entry',
+    without: 'An attempt that is over stays in the queue, and is granted the lock.',
+    file: 'src/primitives/lock/writes.ts',
+    find: `
+      [QUEUE_PREFIX + attempt.id]: null,
+      [HOLDER_PREFIX + attempt.id]: null,
+    `,
+    replace: '[HOLDER_PREFIX + attempt.id]: null,',
+    shownBy: { test: 'test/standalone/virtual/cancel.test.ts' },
+  },
+  'guard-wants-the-record-empty': {
+    rule: 'If it refuses a DELETE for a dead holder, the client removes the entries first',
+    without: 'In a guarded namespace, the record of a dead holder is never deleted.',
+    file: 'src/kube/lease/write-record.ts',
+    find: 'guardSaysEmpty(outcome.message)',
+    replace: 'false',
+    shownBy: { test: 'test/standalone/virtual/revoke.test.ts' },
+  },
+};

@@ -1,0 +1,166 @@
+import type { Rules } from '../mutant.ts';
+
+export const modes: Rules = {
+  'reader-beside-writer': {
+    rule: '`shared` everybody but `shared`',
+    without: 'A reader is granted the lock beside a writer.',
+    file: 'src/protocol/mode.ts',
+    find: "if (entry.mode === 'shared') return holders.every(isAlike);",
+    replace:
+      "if (entry.mode === 'shared') return holders.every((other) => isAlike(other) || holders.length === 1);",
+    shownBy: { scenario: 'readers', seeds: [1, 20], breaks: ['two-holders'] },
+  },
+  'permits-of-two-sizes': {
+    rule: '`permit` entries with the same `of` hold together',
+    without: 'Programs that state different numbers of permits hold more than either allows.',
+    file: 'src/protocol/mode.ts',
+    find: '&& other.of === entry.of',
+    replace: '',
+    shownBy: { test: 'test/standalone/virtual/semaphore.test.ts' },
+  },
+  'permits-not-counted': {
+    rule: 'hold together while their weights add up to `of` at most',
+    without: 'Permits are granted although none are left.',
+    file: 'src/protocol/mode.ts',
+    find: 'weightOf([...holders, entry])',
+    replace: 'weightOf([entry])',
+    shownBy: { scenario: 'permits', seeds: [1, 20] },
+  },
+  'resizing-ignored': {
+    rule: 'replaces that `of` by the limit',
+    without: 'A semaphore that somebody has made smaller admits as many holders as before.',
+    file: 'src/protocol/mode.ts',
+    find: 'resized && resized.stated === of ? resized.limit : (of ?? 0)',
+    replace: 'of ?? 0',
+    shownBy: { test: 'test/standalone/virtual/resize.test.ts' },
+  },
+  'resized-record-is-deleted': {
+    rule: 'and keeps the record while it is empty',
+    without: 'When nobody holds permits, the limit that somebody has set is forgotten.',
+    file: 'src/protocol/settle.ts',
+    find: '&& !record.resized',
+    replace: '',
+    shownBy: { test: 'test/standalone/virtual/resize.test.ts' },
+  },
+  'many-are-passed': {
+    rule: 'Only the first in the queue may be granted, so nobody is overtaken',
+    without: 'Waiters for few permits overtake those for many.',
+    file: 'src/protocol/settle.ts',
+    find: 'else if (waiting === 0 && !blocked',
+    replace: 'else if (!blocked',
+    shownBy: { scenario: 'permits', seeds: [1, 40] },
+  },
+  'enters-past-the-queue': {
+    rule: 'If settle would grant the lock to a new last waiter at once',
+    without: 'New readers join the present ones while a writer waits, which may take for ever.',
+    file: 'src/primitives/lock/writes.ts',
+    find: '[...record.queue, entry]',
+    replace: '[entry]',
+    shownBy: { scenario: 'readers', seeds: [1, 40] },
+  },
+  'enter-without-doubt': {
+    rule: 'Like a CREATE, this write may be in doubt',
+    without: 'A wait is cancelled, and a late write adds its entry.',
+    file: 'src/primitives/lock/acquisition.ts',
+    find: "this.#noteDoubt('enter', outcome);",
+    replace: '',
+    shownBy: { test: 'test/standalone/virtual/read-write-lock.test.ts' },
+  },
+  'downgrade-out-of-the-record': {
+    rule: 'The holder writes `mode=shared` into its entry by compare-and-swap',
+    without:
+      'The old entry leaves the record before the new one is in it, and a writer gets the lock in between.',
+    file: 'src/primitives/lock/own-entry.ts',
+    find: 'const annotations = { [HOLDER_PREFIX + id]: text };',
+    replace: 'const annotations = { [HOLDER_PREFIX + id]: null };',
+    shownBy: { test: 'test/standalone/virtual/read-write-lock.test.ts' },
+  },
+  'downgraded-still-writes': {
+    rule: 'It relies only on shared access from before it sends this',
+    without: 'The holder relies on exclusive access while others already read.',
+    file: 'src/primitives/lock/held.ts',
+    find: `
+      this.#end('released');
+      this.#releasing = Promise.resolve();
+      const reading = await this.#owner.downgrade(this);
+    `,
+    replace: `
+      const reading = await this.#owner.downgrade(this);
+      this.#end('released');
+      this.#releasing = Promise.resolve();
+    `,
+    shownBy: { test: 'test/standalone/virtual/read-write-lock.test.ts' },
+  },
+  'disagreement-is-not-told': {
+    rule: 'A client fails instead of joining if it and a living entry state different `of`',
+    without:
+      'Programs that state different numbers of permits exclude each other, and get no error.',
+    file: 'src/primitives/lock/disagreement.ts',
+    find: 'disputers(record, spec, context.deaths.isDead).length > 0',
+    replace: 'false',
+    shownBy: { test: 'test/standalone/virtual/semaphore.test.ts' },
+  },
+  'cohort-never-gives-way': {
+    rule: 'After 16 turns in a row the process lets other waiters go first',
+    without: 'Other processes wait as long as this one has callers for the lock.',
+    file: 'src/primitives/lock/holder-entry.ts',
+    find: 'if (this.#turns < this.#lookAt) return true;',
+    replace: 'return true;',
+    shownBy: { test: 'test/standalone/virtual/cohort.test.ts' },
+  },
+  'waits-reject-before-all-is-given-up': {
+    rule: 'A client that closes releases its locks',
+    without:
+      'The first rejected wait ends a program without a `catch`, and its locks stay taken for a TTL.',
+    file: 'src/client/leasehold.ts',
+    find: 'this.#answers.holdBackUntil(this.#untilAllClosed(over.promise));',
+    replace: '',
+    shownBy: { scenario: 'rollouts', seeds: [1, 20] },
+  },
+  'closed-before-its-work-ends': {
+    rule: 'but not before work under them has ended',
+    without: 'Another process gets the lock while work that was told to stop still writes.',
+    file: 'src/primitives/lock/held.ts',
+    find: 'await ended;',
+    replace: '',
+    shownBy: { test: 'test/standalone/virtual/shutdown.test.ts' },
+  },
+  'expired-hold-stays-valid': {
+    rule: 'From then on the hold is not valid',
+    without: 'The next caller in the process begins while the first one still relies on the lock.',
+    file: 'src/primitives/lock/held.ts',
+    find: `
+      #expire(): void {
+        if (this.#state !== 'held') return;
+        this.#end('lost');
+    `,
+    replace: `
+      #expire(): void {
+        if (this.#loss) return;
+        this.#cancelEnd();
+    `,
+    shownBy: { scenario: 'limits', seeds: [1, 20] },
+  },
+  'expired-hold-is-kept': {
+    rule: 'and the client releases it, although its work may continue',
+    without: 'Work that does not stop keeps the lock from all others.',
+    file: 'src/primitives/lock/held.ts',
+    find: `
+      this.#leaveWork();
+      this.#releasing ??= this.#owner.release(this);
+    `,
+    replace: `
+      this.#leaveWork();
+      void this.#work.then(() => this.release());
+    `,
+    shownBy: { test: 'test/standalone/virtual/at-most.test.ts' },
+  },
+  'asked-to-release-goes-on': {
+    rule: 'passes the lock to no other caller of its process',
+    without: 'The lock stays in the process as long as callers there want it.',
+    file: 'src/primitives/lock/holder-entry.ts',
+    find: '&& !this.isAskedFor',
+    replace: '',
+    shownBy: { test: 'test/standalone/virtual/release-request.test.ts' },
+  },
+};

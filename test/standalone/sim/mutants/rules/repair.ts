@@ -1,0 +1,73 @@
+import type { Rules } from '../mutant.ts';
+
+export const repair: Rules = {
+  'resign-another-term': {
+    rule: 'a compare-and-swap on what the person saw, repeated only while that is unchanged',
+    without: 'The leader has changed meanwhile, and the new one is asked or forced to resign.',
+    file: 'src/admin/repair/resign.ts',
+    find: `
+      termOf(lease) === termOf(shown) &&
+      lease.spec?.acquireTime === shown.spec?.acquireTime
+    `,
+    replace: 'true',
+    shownBy: { test: 'test/standalone/virtual/resign.test.ts' },
+  },
+  'resized-whatever-is-shown': {
+    rule: 'a compare-and-swap on what the person saw / set or remove `leasehold.dev/permits`',
+    without:
+      'Two people change the number of permits. The second one undoes the change of the first without seeing it.',
+    file: 'src/primitives/lock/resize.ts',
+    find: '!isSameResizing(record?.resized, shown.record?.resized)',
+    replace: 'false',
+    shownBy: { test: 'test/standalone/virtual/resize.test.ts' },
+  },
+  'revoke-what-has-renewed': {
+    rule: 'a compare-and-swap on what the person saw, repeated only while that is unchanged',
+    without:
+      'A person sees a dead session, which then renews. It is revoked while its owner holds locks.',
+    file: 'src/admin/repair/revoke.ts',
+    find: 'alive || heartbeat(lease, uid) === shown',
+    replace: 'true',
+    shownBy: { test: 'test/standalone/virtual/revoke.test.ts' },
+  },
+  'force-takes-whoever-holds': {
+    rule: "settle with that holder's entry leaving",
+    without: 'The holder has released meanwhile, and the next one loses the lock.',
+    file: 'src/admin/repair/release-by-force.ts',
+    find: '!holderIds(record).includes(holder.id)',
+    replace: 'holderIds(record).length === 0',
+    also: [
+      {
+        find: 'without(record, holder.id, isDead)',
+        replace: 'without(record, holderIds(record)[0] ?? holder.id, isDead)',
+      },
+    ],
+    shownBy: { test: 'test/standalone/virtual/release-by-force.test.ts' },
+  },
+  'grant-is-not-looked-at': {
+    rule: 'A holder that watches the lock notices at once',
+    without:
+      'Somebody takes the lock by force before the holder knows that it has it. Two hold it until the next event.',
+    file: 'src/primitives/lock/holder-entry.ts',
+    find: 'soon(this.#look);',
+    replace: '',
+    shownBy: { test: 'test/standalone/virtual/by-hand.test.ts' },
+  },
+  'holder-ignores-record': {
+    rule: 'A holder that watches the lock notices at once',
+    without:
+      'Somebody deletes the lock or releases it by force, and the holder goes on until it releases.',
+    file: 'src/primitives/lock/holder-entry.ts',
+    find: 'if (view.version >= this.#seenInVersion) this.#lose(REMOVED);',
+    replace: 'if (true) return;',
+    shownBy: { test: 'test/standalone/virtual/release-by-force.test.ts' },
+  },
+  'force-does-not-tell': {
+    rule: 'others learn it by a challenge at their next renewal',
+    without: 'A holder that does not watch its lock goes on until it releases.',
+    file: 'src/admin/repair/release-by-force.ts',
+    find: '[CHALLENGE_ANNOTATION]: holder.id',
+    replace: "[CHALLENGE_ANNOTATION]: ''",
+    shownBy: { test: 'test/standalone/virtual/release-by-force.test.ts' },
+  },
+};

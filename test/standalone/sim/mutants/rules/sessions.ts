@@ -1,0 +1,218 @@
+import type { Rules } from '../mutant.ts';
+
+export const sessions: Rules = {
+  'candidate-trusts-renew-time': {
+    rule: 'Clients never compare clocks of different machines',
+    without:
+      "If a living leader's wall clock is behind, it looks as if it had not renewed for long.",
+    file: 'src/primitives/election/campaign.ts',
+    find: 'const since = this.#sighting.see(lease, this.#now);',
+    replace: `
+      const seen = this.#sighting.see(lease, this.#now);
+      const { clock } = this.#candidate.context.parts;
+      const age = clock.wall() - Date.parse(lease.spec?.renewTime ?? '');
+      const since = Math.min(seen, this.#now - (Number.isNaN(age) ? 0 : age));
+    `,
+    shownBy: { scenario: 'elections', seeds: [1, 40], breaks: ['overlap'] },
+  },
+  'death-by-renew-time': {
+    rule: 'Clients never compare clocks of different machines',
+    without:
+      "If the wall clock of a session's owner is behind, the session looks as if it had not been renewed for long.",
+    file: 'src/session/watched-session.ts',
+    find: 'this.#sighting.see(heartbeat(lease, this.uid), this.#parts.clock.now());',
+    replace: `
+      const { clock } = this.#parts;
+      const renewedAt = Date.parse(lease?.spec?.renewTime ?? '');
+      const age = Number.isNaN(renewedAt) ? 0 : Math.max(0, clock.wall() - renewedAt);
+      this.#sighting.see(heartbeat(lease, this.uid), clock.now() - age);
+    `,
+    shownBy: { scenario: 'locks', seeds: [1, 40] },
+  },
+  'blank-session-begun': {
+    rule: 'If the answer was lost and the session is found blank, the process creates another one',
+    without:
+      'Somebody revokes the session before its process has found it. The process renews it blank. Others count it as dead, its owner does not, and two hold one lock.',
+    file: 'src/session/sessions.ts',
+    find: 'isBlank(confirmed.body)',
+    replace: 'false',
+    shownBy: { test: 'test/standalone/virtual/doubt.test.ts' },
+  },
+  'renewal-without-version': {
+    rule: 'Every third of the TTL the process sends a PUT with `uid`, `resourceVersion`',
+    without:
+      'The owner of a revoked session gets no conflict, so it does not notice the revocation, and holds its locks beside the next holders.',
+    file: 'src/session/tenure.ts',
+    find: 'const outcome = await this.#api.replace(',
+    replace: `
+      const patch = ({ metadata: { name, uid, annotations = {} } }, limits) => {
+        const own = Object.entries(annotations).filter(([key]) => key.startsWith('leasehold.dev/'));
+        const change = { metadata: { uid, annotations: Object.fromEntries(own) }, spec: { renewTime } };
+        return this.#api.patch(name, change, limits);
+      };
+      const outcome = await patch(
+    `,
+    shownBy: { test: 'test/standalone/virtual/supervisor.test.ts' },
+  },
+  'rests-while-needed': {
+    rule: 'A session that stands for nothing ends',
+    without:
+      'A session ends while its process holds a lock. Others take the lock, and both hold it until the first one finds out.',
+    file: 'src/session/sessions.ts',
+    find: `
+      while (!session.idle || session.attempts !== before || this.#keepers > 0);
+      this.#current = undefined;
+      this.#retire(session);
+    `,
+    replace: `
+      while (session.attempts !== before);
+      this.#current = undefined;
+      void this.#remove(session);
+    `,
+    shownBy: { scenario: 'rests', seeds: [1, 10] },
+  },
+  'renewal-changes-nothing': {
+    rule: 'and a new `renewTime`',
+    without: 'The server stores nothing. Others see no renewal, and revoke a living session.',
+    file: 'src/session/tenure.ts',
+    find: 'if (!taken) return renewTime;',
+    replace: 'if (!taken) return this.#lease.spec?.renewTime ?? renewTime;',
+    shownBy: { scenario: 'locks', seeds: [1, 40] },
+  },
+  'blank-session-renewed': {
+    rule: 'if `uid` and holder are still its own / With an empty `holderIdentity` the session is dead, for everybody and for all of its locks',
+    without:
+      'The owner of a revoked session renews the new version and goes on, although others have its locks.',
+    file: 'src/session/session.ts',
+    find: 'read.spec?.holderIdentity === holder',
+    replace: 'true',
+    shownBy: { test: 'test/standalone/virtual/revoke.test.ts' },
+  },
+  'renewal-ignores-uid': {
+    rule: 'if `uid` and holder are still its own, it renews the new version',
+    without:
+      'Somebody deletes the session and creates another one with its name. The process takes that for its own, but others count the session as missing.',
+    file: 'src/session/tenure.ts',
+    find: 'lease.metadata.uid !== this.#lease.metadata.uid',
+    replace: 'false',
+    shownBy: { test: 'test/standalone/virtual/by-hand.test.ts' },
+  },
+  'lost-renewal-from-lookup': {
+    rule: 'the renewal counts, from when it was sent',
+    without:
+      'A renewal that was stored long ago counts from the moment in which the process finds it.',
+    file: 'src/session/tenure.ts',
+    find: 'this.#succeeded(lease, storedAt)',
+    replace: 'this.#succeeded(lease, this.#clock.now())',
+    shownBy: { test: 'test/standalone/virtual/loss.test.ts' },
+  },
+  'no-margin': {
+    rule: 'The process relies on the session until `sentAt` + 80 % of the TTL',
+    without: 'A process whose clock is slow relies on its session for longer than others wait.',
+    file: 'src/protocol/validity.ts',
+    find: 'export const MARGIN = 0.2;',
+    replace: 'export const MARGIN = 0;',
+    shownBy: { scenario: 'locks', seeds: [1, 40] },
+  },
+  'validity-from-answer': {
+    rule: '`sentAt` is its monotonic clock just before it sent the last successful renewal',
+    without:
+      'After an answer that took longer than the margin, the session is valid for longer than others wait.',
+    file: 'src/session/tenure.ts',
+    find: 'this.#succeeded(outcome.body, sentAt)',
+    replace: 'this.#succeeded(outcome.body, this.#clock.now())',
+    shownBy: { test: 'test/standalone/virtual/loss.test.ts' },
+  },
+  'validity-by-timer': {
+    rule: 'Each use computes this, as timers of a stalled process do not fire',
+    without: 'A process that was stopped relies on its session until its timers have fired.',
+    file: 'src/session/tenure.ts',
+    find: `
+      this.#checkExpiry();
+      return this.#state === 'kept';
+    `,
+    replace: "return this.#state === 'kept';",
+    shownBy: { scenario: 'locks', seeds: [1, 40], breaks: ['overlap'] },
+  },
+  'validity-by-wall-clock': {
+    rule: 'a step of the wall clock does not',
+    without: 'If the wall clock is set back, the session is valid for longer than others wait.',
+    file: 'src/session/tenure.ts',
+    find: 'this.#clock = parts.clock;',
+    replace: `
+      this.#clock = parts.clock;
+      this.wallAtZero = parts.clock.wall() - parts.clock.now();
+    `,
+    also: [
+      {
+        find: 'this.#clock.now() >= this.#validUntil',
+        replace: 'this.#clock.wall() - this.wallAtZero >= this.#validUntil',
+      },
+    ],
+    shownBy: { scenario: 'locks', seeds: [19, 218] },
+  },
+  'lost-lock-released-under-work': {
+    rule: 'each when its work has ended',
+    without: 'Others get the lock while the work of the last holder still stops.',
+    file: 'src/primitives/lock/holder-entry.ts',
+    find: 'super.lost(reason, loss);',
+    replace: `
+      super.lost(reason, loss);
+      void this.takeOut();
+    `,
+    shownBy: { test: 'test/standalone/virtual/deleted-session.test.ts' },
+  },
+  'lost-lock-released-by-its-caller': {
+    rule: 'releases those of `run`',
+    without:
+      'A caller releases a lost lock at once, as it is over, and its work still stops while others have the lock.',
+    file: 'src/primitives/lock/cohort.ts',
+    find: 'hold.isWorkOver && !this.#isOver',
+    replace: '!this.#isOver',
+    shownBy: { test: 'test/standalone/virtual/deleted-session.test.ts' },
+  },
+  'expired-session-ended-at-close': {
+    rule: 'The owner ends an expired session only after the full TTL, or when it closes and all its work has ended',
+    without:
+      'A process shuts down when it loses a lock, and others get the lock while its work is still stopping.',
+    file: 'src/session/sessions.ts',
+    find: 'this.#closing : this.#drained',
+    replace: 'this.#closing : this.#closing',
+    shownBy: { test: 'test/standalone/virtual/grace-period.test.ts' },
+  },
+  'holder-believes-a-stale-watch': {
+    rule: 'also a state without its own entry that is older than its grant',
+    without:
+      'A holder disowns an entry that still exists, and others get the lock while its work is still stopping.',
+    file: 'src/primitives/lock/holder-entry.ts',
+    find: 'view.version >= this.#seenInVersion',
+    replace: 'true',
+    shownBy: { test: 'test/standalone/virtual/grace-period.test.ts' },
+  },
+  'lost-session-renewed': {
+    rule: 'A session is lost when its validity has ended / The owner never renews a lost session',
+    without:
+      'The process has given up its attempts, but their entries stay in the records, and their session lives.',
+    file: 'src/session/tenure.ts',
+    find: "return this.#state === 'kept';",
+    replace: "return this.#state === 'kept' && this.#clock.now() < this.#validUntil;",
+    also: [
+      { find: 'return this.valid;', replace: "return this.#state === 'kept';" },
+      {
+        find: `
+          #checkExpiry(): void {
+            if (this.#state === 'kept' && this.#clock.now() >= this.#validUntil) {
+              this.#lose({
+        `,
+        replace: `
+          #isTold = false;
+          #checkExpiry(): void {
+            if (!this.#isTold && this.#state === 'kept' && this.#clock.now() >= this.#validUntil) {
+              this.#isTold = true;
+              this.#owner.onLost({
+        `,
+      },
+    ],
+    shownBy: { test: 'test/standalone/virtual/loss.test.ts' },
+  },
+};

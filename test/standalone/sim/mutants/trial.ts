@@ -1,0 +1,140 @@
+import { spawn } from 'node:child_process';
+import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { mutate, type Evidence, type Mutant } from './mutant.ts';
+
+const ROOT = resolve(import.meta.dirname, '../../../..');
+const COPIED = ['src', 'test', 'harness', 'package.json', 'tsconfig.json', 'vitest.config.ts'];
+/** Of one mutant, on a slow machine: more would not be a bounded number of seeds. */
+const LONGEST_MS = 600_000;
+/** By what a directed test tells that something does not hold: all else is a crash. */
+const FOUND = /^(AssertionError|NotInTime|Violation|Error: (it was not rejected|there is none))/;
+
+export type Verdict =
+  | {
+      readonly kind: 'killed';
+      /** What the mutant was found to break. */
+      readonly by: string;
+      /** Undefined where it was a directed test. */
+      readonly seed: number | undefined;
+      readonly seconds: number;
+    }
+  | { readonly kind: 'survived'; readonly seconds: number }
+  /** It does not fit the code, crashes, breaks something else, or takes too long. */
+  | { readonly kind: 'failed'; readonly why: string; readonly seconds: number };
+
+/** Applies a mutant to a copy of the code, and looks whether it is found out. */
+export async function tryOut(mutant: Mutant): Promise<Verdict> {
+  const startedAt = performance.now();
+  const verdict = await inCopy(async (directory): Promise<Finding> => {
+    const { files, problems } = mutate(mutant, directory);
+    if (problems.length > 0) return { kind: 'failed', why: `does not fit: ${problems.join('\n')}` };
+    for (const [file, code] of files) writeFileSync(join(directory, file), code);
+    const { shownBy } = mutant;
+    return 'test' in shownBy ? test(directory, [shownBy.test]) : simulate(directory, shownBy);
+  });
+  return { ...verdict, seconds: (performance.now() - startedAt) / 1_000 };
+}
+
+/** Why a directed test fails on the code as it is, in a copy as mutants are; undefined if all pass. */
+export async function failureOf(files: readonly string[]): Promise<string | undefined> {
+  const found = await inCopy((directory) => test(directory, files));
+  if (found.kind === 'survived') return undefined;
+  return found.kind === 'killed' ? found.by : found.why;
+}
+
+async function inCopy<T>(work: (directory: string) => Promise<T>): Promise<T> {
+  const directory = mkdtempSync(join(tmpdir(), 'leasehold-mutant-'));
+  try {
+    for (const name of COPIED) cpSync(join(ROOT, name), join(directory, name), { recursive: true });
+    symlinkSync(join(ROOT, 'node_modules'), join(directory, 'node_modules'));
+    return await work(directory);
+  } finally {
+    rmSync(directory, { recursive: true });
+  }
+}
+
+type Finding =
+  | { kind: 'killed'; by: string; seed: number | undefined }
+  | { kind: 'survived' }
+  | { kind: 'failed'; why: string };
+
+/** From seed to seed, until it breaks what its rule is about, if the mutant says what that is. */
+async function simulate(
+  directory: string,
+  { scenario, seeds: [first, last], breaks }: Exclude<Evidence, { readonly test: string }>,
+): Promise<Finding> {
+  const wanted: readonly string[] | undefined = breaks;
+  const other = new Set<string>();
+  for (let next = first; next <= last;) {
+    const seeds = last + 1 - next;
+    const { status, output } = await run(directory, [
+      'test/standalone/sim/run.ts',
+      ...['--scenario', scenario, '--seed', String(next), '--seeds', String(seeds)],
+      ...['--lines', '1'],
+    ]);
+    if (status === 0) break;
+    const [, by] = /^INVARIANT ([^:]+)/m.exec(output) ?? [];
+    const [, seed] = /^seed +(\d+)$/m.exec(output) ?? [];
+    if (by === undefined) return { kind: 'failed', why: tail(status, output) };
+    if (wanted?.includes(by) ?? true) return { kind: 'killed', by, seed: Number(seed) };
+    other.add(by);
+    next = Number(seed) + 1;
+  }
+  if (other.size === 0 || !wanted) return { kind: 'survived' };
+  const [found, expected] = [[...other].join(' and '), wanted.join(' or ')];
+  return { kind: 'failed', why: `breaks ${found}, and has to break ${expected}` };
+}
+
+interface Report {
+  readonly testResults: readonly {
+    readonly assertionResults: readonly {
+      readonly title: string;
+      readonly status: string;
+      readonly failureMessages?: readonly string[];
+    }[];
+  }[];
+}
+
+async function test(directory: string, files: readonly string[]): Promise<Finding> {
+  const reportFile = join(directory, 'report.json');
+  const { status, output } = await run(directory, [
+    'node_modules/vitest/vitest.mjs',
+    ...['run', '--project', 'unit', '--project', 'search', '--reporter=json'],
+    ...[`--outputFile.json=${reportFile}`, ...files],
+  ]);
+  if (status === 0) return { kind: 'survived' };
+  if (status === null) return { kind: 'failed', why: tail(status, output) };
+  const { testResults } = JSON.parse(readFileSync(reportFile, 'utf8')) as Report;
+  const failed = testResults
+    .flatMap(({ assertionResults }) => assertionResults)
+    .find((one) => one.failureMessages?.some((message) => FOUND.test(message)));
+  if (!failed) return { kind: 'failed', why: tail(status, output) };
+  return { kind: 'killed', by: failed.title, seed: undefined };
+}
+
+function run(
+  directory: string,
+  args: readonly string[],
+): Promise<{ status: number | null; output: string }> {
+  return new Promise((settle, reject) => {
+    const child = spawn(process.execPath, args, {
+      cwd: directory,
+      stdio: ['ignore', 'pipe', 'pipe'],
+      timeout: LONGEST_MS,
+      killSignal: 'SIGKILL',
+    });
+    let output = '';
+    const take = (chunk: Buffer): void => void (output += chunk.toString());
+    child.stdout.on('data', take);
+    child.stderr.on('data', take);
+    child.on('error', reject);
+    child.on('close', (status) => settle({ status, output }));
+  });
+}
+
+function tail(status: number | null, output: string): string {
+  if (status === null) return `was not found out within ${String(LONGEST_MS / 1_000)} s`;
+  return `crashes, which proves nothing:\n${output.split('\n').slice(-25).join('\n')}`;
+}

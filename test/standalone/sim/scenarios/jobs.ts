@@ -1,0 +1,90 @@
+import { wallOf } from '../../../../src/testing/virtual/host.ts';
+import type { OnceOptions } from '../../../../src/primitives/schedule/options.ts';
+import { MACHINES } from '../faults/machines.ts';
+import { PEOPLE } from '../faults/people.ts';
+import { SERVERS } from '../faults/servers.ts';
+import { troubled, type TroubleOptions } from '../faults/trouble.ts';
+import { Ticks } from '../invariants/ticks.ts';
+import { doJob } from '../life/job-worker.ts';
+import type { Scenario } from '../scenario.ts';
+import { Dice } from '../world/dice.ts';
+import type { VirtualProcess } from '../world/process.ts';
+import { close, goHome, within } from './ending.ts';
+
+const EVERY_MS = 10_000;
+const PROCESSES = 4;
+const TTLS = [3, 5, 8];
+const TROUBLE_MS = 60_000;
+const TRIGGER_EVERY_MS = 15_000;
+/** What trouble has left behind is over: a run that took its time, and two of the longest ttl. */
+const SETTLED_MS = 90_000;
+const CALM_MS = 60_000;
+/** Clocks may be off by two seconds before that of the server is taken; they drift meanwhile. */
+const MOST_LATE_MS = 6_000;
+
+/** Processes do a job at each tick while everything fails, and then while nothing does. */
+export const jobs: Scenario = {
+  name: 'jobs',
+  run: async (world, seed) => {
+    const dice = new Dice(seed * 6_907);
+    const retries = dice.pick([0, 2]) ?? 0;
+    const ticks = new Ticks('report', EVERY_MS, retries);
+    const options: OnceOptions = {
+      retries,
+      // All tries that fail at once fit between two ticks.
+      backoff: dice.between(10, 500),
+      every: EVERY_MS,
+      atMost: dice.pick([6_000, 25_000]) ?? 0,
+      atLeast: dice.pick([0, 2_000]) ?? 0,
+      catchUp: dice.pick(['skip', 'last'] as const) ?? 'skip',
+    };
+    let isCalm = true;
+    let started = 0;
+    const crew = new Map<VirtualProcess, Promise<void>>();
+    const hire = (): void => {
+      started += 1;
+      const process = world.process(`p${String(started)}`, {
+        ttl: dice.pick(TTLS) ?? 5,
+        skew: dice.between(-300_000, 300_000),
+        rate: dice.pick([1, 1, 1.001, 0.99, 1.1, 0.9]) ?? 1,
+      });
+      const duty = { name: 'report', options, ticks, isCalm: () => isCalm };
+      const life = doJob({ world, process, dice }, duty);
+      life.catch((error: unknown) => world.fail(error));
+      crew.set(process, life);
+    };
+    for (let count = 0; count < PROCESSES; count += 1) hire();
+    for (let round = 0; round < 2; round += 1) {
+      isCalm = false;
+      const trouble: TroubleOptions = {
+        mishaps: { ...MACHINES, ...SERVERS, 'label edited': PEOPLE['label edited'] },
+        crashed: (victim) => {
+          crew.delete(victim);
+          hire();
+        },
+      };
+      await troubled(world, dice, trouble, async () => {
+        for (let left = TROUBLE_MS; left > 0; left -= TRIGGER_EVERY_MS) {
+          await world.time.advance(TRIGGER_EVERY_MS);
+          const somebody = dice.pick([...crew.keys()]);
+          if (!somebody || !dice.chance(0.5)) continue;
+          ticks.ask();
+          world.count('job triggered');
+          // It may fail like any other request.
+          somebody.schedules
+            .job('report', options)
+            .trigger()
+            .catch(() => undefined);
+        }
+      });
+      isCalm = true;
+      await world.time.advance(SETTLED_MS);
+      const from = wallOf(world.time);
+      await world.time.advance(CALM_MS);
+      ticks.checkCalm(from, wallOf(world.time) - MOST_LATE_MS);
+    }
+    await close(world, [...crew.keys()]);
+    await within(world, 1_000, 'every job ends', Promise.all(crew.values()));
+    await goHome(world, crew.keys());
+  },
+};

@@ -1,0 +1,310 @@
+import { isLeaseholdError } from '../../../../src/util/errors.ts';
+import { voidAttempts } from '../../../../src/protocol/session-lease.ts';
+import type { Host } from '../../../../src/lock-server/server/partition-host.ts';
+import { fenceOf } from '../../../../src/lock-server/server/questions.ts';
+import { Calm } from '../calm.ts';
+import { CONNECTIONS } from '../faults/connections.ts';
+import { MACHINES } from '../faults/machines.ts';
+import type { Mishap } from '../faults/mishap.ts';
+import { PEOPLE } from '../faults/people.ts';
+import { HALVES, SERVERS } from '../faults/servers.ts';
+import { troubled, type TroubleOptions } from '../faults/trouble.ts';
+import { Violation } from '../invariants/violation.ts';
+import { Arrivals, rollOut } from '../life/arrivals.ts';
+import { SERVICE, clientHabits, workOnServer } from '../life/server-client.ts';
+import { sleep } from '../life/work.ts';
+import type { Scenario } from '../scenario.ts';
+import { Dice } from '../world/dice.ts';
+import type { VirtualProcess } from '../world/process.ts';
+import type { World } from '../world/world.ts';
+import { goHome, within } from './ending.ts';
+
+const LOCKS = ['order-1', 'order-2'];
+const SEMAPHORES = ['slots'];
+const CLIENTS = 4;
+/** Sessions of clients may last longer than what servers promise, or not as long: seconds. */
+const CLIENT_TTLS = [3, 8, 15, 30];
+const ROUNDS = [
+  { trouble: 30_000, calm: 10_000 },
+  { trouble: 20_000, calm: 40_000 },
+];
+/** While API servers fail, hardly any lock changes hands: in most seeds only processes and connections do. */
+const KINDS = [
+  { mishaps: { ...MACHINES, ...CONNECTIONS }, requests: [] },
+  { mishaps: { ...MACHINES, ...CONNECTIONS, ...PEOPLE }, requests: [] },
+  {
+    mishaps: { ...MACHINES, ...SERVERS, ...PEOPLE, ...HALVES, ...CONNECTIONS },
+  },
+];
+/**
+ * Nothing fails: the dead server is found in a ttl, its session revoked, the next owner waits for clients that are dead,
+ * and then the holder that is dead is forgotten.
+ */
+const MOST_IDLE_MS = 60_000;
+/** Whose lock was taken by hand has learnt of it by then, or has it again as the server has died that did so. */
+const MOST_UNAWARE_MS = 40_000;
+/** What trouble has left behind is over: promises have run out, and those who were taken for dead know it. */
+const SETTLED_MS = 20_000;
+/** What the kubelet gives a container whose Pod is gone. */
+const LEAST_GRACE_MS = 2_000;
+/** From a deletion by force until the kubelet, and the garbage collector, have heard of it. */
+const MOST_HEARING_MS = 1_000;
+const PEACE_MS = 240_000;
+
+/**
+ * Lock servers that crash, come and go, and their clients, while everything fails: nobody relies on a lock that another one
+ * was granted, and when nothing fails any more, whoever waits is served.
+ */
+export const servers: Scenario = {
+  name: 'servers',
+  run: (world, seed) => new Service(world, new Dice(seed * 8_009)).run(),
+};
+
+interface Member {
+  /** Ends it: a server hands over, a client stops its work. */
+  readonly stop: AbortController;
+  readonly life: Promise<void>;
+}
+
+class Service {
+  readonly #world: World;
+  readonly #dice: Dice;
+  readonly #servers = new Map<VirtualProcess, Member>();
+  readonly #clients = new Map<VirtualProcess, Member>();
+  readonly #hosts = new Map<VirtualProcess, Host>();
+  readonly #arrivals: Arrivals;
+  readonly #kind: Pick<TroubleOptions, 'mishaps' | 'requests'>;
+  /** The sessions of clients that people have revoked. */
+  readonly #revoked = new Set<string>();
+  readonly #deletedByForce = new Set<VirtualProcess>();
+  #isWorking = true;
+
+  constructor(world: World, dice: Dice) {
+    this.#world = world;
+    this.#dice = dice;
+    const supervised = dice.pick([0, 0.3, 1]) ?? 0;
+    const ttls = dice.pick([[2], [2, 3, 5]]) ?? [];
+    const isSkewed = dice.chance(0.6);
+    this.#arrivals = new Arrivals(world, dice, { supervised, mended: 0.1, ttls, isSkewed });
+    this.#kind = dice.pick(KINDS) ?? { mishaps: {}, requests: [] };
+  }
+
+  async run(): Promise<void> {
+    const { time } = this.#world;
+    const count = 2 + this.#dice.below(2);
+    for (let index = 0; index < count; index += 1) this.#serve();
+    for (let index = 0; index < CLIENTS; index += 1) this.#enter();
+    const calm = new Calm(this.#world, (now, since) => {
+      this.#world.progress.look(now, since, MOST_IDLE_MS);
+    });
+    const endRollouts = rollOut(this.#world, this.#dice, [5_000, 40_000], this.#servers, () =>
+      this.#serve(),
+    );
+    for (const round of ROUNDS) {
+      const options = {
+        ...this.#kind,
+        mishaps: { ...this.#kind.mishaps, ...this.#people, ...this.#nodes },
+        crashed: (victim: VirtualProcess) => this.#replace(victim),
+      };
+      await troubled(this.#world, this.#dice, options, round.trouble);
+      const since = time.now;
+      calm.since = since;
+      await time.advance(round.calm / 2);
+      if (round.calm / 2 >= SETTLED_MS) await this.#followsByForce();
+      await time.advance(round.calm / 2);
+      this.#keeps(since);
+      calm.since = undefined;
+    }
+    this.#world.mend();
+    calm.since = time.now;
+    endRollouts();
+    this.#isWorking = false;
+    const lives = [...this.#clients.values()].map(({ life }) => life);
+    await within(this.#world, PEACE_MS, 'everybody who waits is served', Promise.all(lives));
+    await this.#goHome(this.#clients);
+    await this.#goHome(this.#servers);
+  }
+
+  /** What people do who do not know what they do. */
+  get #people(): Record<string, Mishap> {
+    const { store, registry, time } = this.#world;
+    const pick = (dice: Dice): VirtualProcess | undefined => dice.pick([...this.#clients.keys()]);
+    return {
+      'client revoked, dead or not': {
+        weight: 0.4,
+        befall: ({ dice }) => {
+          const { name = '' } = pick(dice) ?? {};
+          const session = store.names().find((one) => one.startsWith(`${name}-`));
+          if (session === undefined) return undefined;
+          store.editByHand(session, {}, { holderIdentity: '' });
+          this.#revoked.add(session);
+          return session;
+        },
+      },
+      'lock of a server taken by force': {
+        weight: 0.4,
+        befall: ({ dice }) => {
+          const found = [...this.#hosts].flatMap(([process, host]) =>
+            host.partitions.flatMap((partition) =>
+              [...partition.locks.values()].flatMap(({ holders }) =>
+                holders.map((holder) => ({ process, host, partition, holder })),
+              ),
+            ),
+          );
+          const { process, host, partition, holder } = dice.pick(found) ?? {};
+          if (!process?.host.awake || !partition || !holder) return undefined;
+          const isOwner = process.host.peek(() => host?.mayAnswerFor(1 << partition.number));
+          if (!isOwner) return undefined;
+          const { client, id, epoch, counter } = holder;
+          const attempt = `${client.slice(client.lastIndexOf('-') + 1)}.${String(id)}`;
+          time.schedule(MOST_UNAWARE_MS, registry.taken(attempt, fenceOf(epoch, counter)));
+          partition.take(holder, 'by force');
+          return 'somebody on call';
+        },
+      },
+    };
+  }
+
+  /** A machine is gone, with a client and a server on it, or the server goes just after that. */
+  get #nodes(): Record<string, Mishap> {
+    const pick = (members: ReadonlyMap<VirtualProcess, Member>): VirtualProcess | undefined =>
+      this.#dice.pick([...members.keys()].filter(({ host }) => host.state === 'running'));
+    const crash = (victim: VirtualProcess): void => {
+      victim.crash();
+      this.#replace(victim);
+    };
+    return {
+      'client and server crash': {
+        weight: 1,
+        befall: ({ dice }) => {
+          const [client, server] = [pick(this.#clients), pick(this.#servers)];
+          if (!client || !server) return undefined;
+          crash(client);
+          // The client that replaces it may have its first lock by then.
+          this.#world.time.schedule(dice.chance(0.5) ? 0 : dice.between(0, 100), () => {
+            if (server.host.state === 'running' && this.#servers.has(server)) crash(server);
+          });
+          return `${client.name} and ${server.name}`;
+        },
+      },
+      'server deleted by force': {
+        weight: 0.7,
+        befall: ({ dice }) => {
+          const [server, member] = dice.pick([...this.#servers]) ?? [];
+          if (!server || !member || server.host.state !== 'running') return undefined;
+          this.#deleteByForce(server, member);
+          return server.name;
+        },
+      },
+    };
+  }
+
+  /**
+   * As `kubectl delete pod --force`: in any order, the garbage collector deletes the sessions of the server, and the kubelet
+   * tells it to end and kills it.
+   */
+  #deleteByForce(server: VirtualProcess, { stop }: Member): void {
+    const { time, store } = this.#world;
+    const collect = (): void => {
+      const sessions = store.names().filter((name) => name.startsWith(`${server.name}-`));
+      for (const session of sessions) store.removeByHand(session);
+      if (server.alive) time.schedule(MOST_HEARING_MS / 10, collect);
+    };
+    this.#world.note(server.name, 'is deleted by force');
+    this.#deletedByForce.add(server);
+    this.#servers.delete(server);
+    this.#serve();
+    time.schedule(this.#dice.between(0, MOST_HEARING_MS), collect);
+    time.schedule(this.#dice.between(0, MOST_HEARING_MS), () => {
+      stop.abort();
+      void server.close();
+      time.schedule(LEAST_GRACE_MS, () => server.crash());
+    });
+  }
+
+  /** Nothing fails: when a server that was deleted by force is dead, nobody waits for it. */
+  async #followsByForce(): Promise<void> {
+    const { time, store } = this.#world;
+    const [server, member] = this.#dice.pick([...this.#servers]) ?? [];
+    if (!server || !member || server.host.state !== 'running') return;
+    // A late request may bring back what it has disowned, and only its session tells others that this is void.
+    const disowned = store.names().flatMap((name) => {
+      const lease = name.startsWith(`${server.name}-`) ? store.peek(name) : undefined;
+      return lease ? [...voidAttempts(lease)] : [];
+    });
+    this.#deleteByForce(server, member);
+    await time.advance(MOST_HEARING_MS + LEAST_GRACE_MS);
+    const left = store.names().find((name) => {
+      const entries = Object.entries(store.peek(name)?.metadata.annotations ?? {});
+      const isIts = ([key, entry]: [string, string]): boolean =>
+        entry.includes(` session=${server.name}-`) && !disowned.includes(key.split('/')[1] ?? '');
+      return name.startsWith(`${SERVICE}.server.shard-`) && entries.some(isIts);
+    });
+    if (left !== undefined)
+      throw new Violation('slow-recovery', `${left} waits for ${server.name}`);
+  }
+
+  /** A server begins, and tries again what it may not do now. */
+  #serve(): void {
+    // For each of its many locks, a supervisor asks an API server that refuses it whether that is ready.
+    const isRefused = this.#kind.requests?.length !== 0;
+    const process = this.#arrivals.next(isRefused ? { supervised: 0 } : {});
+    this.#world.note(process.name, 'is a server');
+    const stop = new AbortController();
+    const { signal } = stop;
+    const living = async (): Promise<void> => {
+      while (!signal.aborted) {
+        try {
+          await process.serve(SERVICE, signal, (host) => this.#hosts.set(process, host));
+        } catch (error) {
+          if (!isLeaseholdError(error)) throw error;
+          this.#world.note(process.name, `serves no more: ${error.message}`);
+        }
+        await sleep(process, 1_000);
+      }
+    };
+    const life = living();
+    life.catch((error: unknown) => this.#world.fail(error));
+    this.#servers.set(process, { stop, life });
+  }
+
+  #enter(): void {
+    const process = this.#arrivals.next({ ttls: CLIENT_TTLS });
+    const dice = this.#dice;
+    const habits = clientHabits(dice, LOCKS, SEMAPHORES);
+    const goesOn = (): boolean => this.#isWorking;
+    const lives = Array.from({ length: 1 + dice.below(3) }, () =>
+      workOnServer({ world: this.#world, process, dice }, habits, goesOn),
+    );
+    for (const one of lives) one.catch((error: unknown) => this.#world.fail(error));
+    const life = Promise.all(lives).then(() => undefined);
+    this.#clients.set(process, { stop: new AbortController(), life });
+  }
+
+  #replace(victim: VirtualProcess): void {
+    this.#arrivals.help(victim);
+    if (this.#servers.delete(victim)) this.#serve();
+    if (this.#clients.delete(victim)) this.#enter();
+  }
+
+  /** Servers that come and go in order cost nobody a lock. */
+  #keeps(calmSince: number): void {
+    const { processes, lastLanding } = this.#world;
+    const since = Math.max(calmSince, lastLanding) + SETTLED_MS;
+    for (const process of processes) {
+      if (this.#deletedByForce.has(process)) continue;
+      // A client whose session was revoked may learn of it only when a renewal has timed out.
+      const isRevoked = (attempt: string): boolean =>
+        this.#revoked.has(`${process.name}-${attempt.slice(0, 8)}`);
+      const lost = process
+        .eventsOf('lost')
+        .find(({ at, attempt }) => at > since && !isRevoked(attempt));
+      if (lost) throw new Violation('lost', `${lost.lock} of ${process.name}: ${lost.reason}`);
+    }
+  }
+
+  async #goHome(members: ReadonlyMap<VirtualProcess, Member>): Promise<void> {
+    for (const { stop } of members.values()) stop.abort();
+    await goHome(this.#world, members.keys());
+  }
+}

@@ -1,0 +1,122 @@
+import { isLeaseholdError } from '../../../../src/util/errors.ts';
+import { MACHINES } from '../faults/machines.ts';
+import { PEOPLE } from '../faults/people.ts';
+import { SERVERS } from '../faults/servers.ts';
+import { troubled } from '../faults/trouble.ts';
+import { Violation } from '../invariants/violation.ts';
+import { Arrivals, rollOut } from '../life/arrivals.ts';
+import { Floor, tendShard } from '../life/shard-owner.ts';
+import { sleep } from '../life/work.ts';
+import type { Scenario } from '../scenario.ts';
+import { Dice } from '../world/dice.ts';
+import type { VirtualProcess } from '../world/process.ts';
+import type { World } from '../world/world.ts';
+import { goHome } from './ending.ts';
+
+const COUNT = 8;
+const MEMBERS = 4;
+const TTLS = [3, 5, 8];
+const ROUNDS = [
+  { trouble: 30_000, calm: 20_000 },
+  { trouble: 20_000, calm: 30_000 },
+];
+/**
+ * Nothing fails: each shard is worked on again. The dead are found in up to three ttl, what nobody stands for
+ * in two more, and the works of those who fail take a while to begin again.
+ */
+const MOST_IDLE_MS = 90_000;
+/** Nothing fails, and hardly anybody comes or goes: only from one owner to the next there is none. */
+const MOST_HANDOVER_MS = 5_000;
+const LOOK_EVERY_MS = 200;
+
+/**
+ * Members that run shards while everything fails, leave and come: no shard has two owners, no member is taken
+ * for dead that lives, and when nothing fails any more each shard has an owner.
+ */
+export const shards: Scenario = {
+  name: 'shards',
+  run: (world, seed) => new Company(world, new Dice(seed * 6_007)).run(),
+};
+
+class Company {
+  readonly #world: World;
+  readonly #dice: Dice;
+  readonly #floor: Floor;
+  /** Those who are there, each with what ends its run. */
+  readonly #members = new Map<VirtualProcess, { readonly stop: AbortController }>();
+  readonly #arrivals: Arrivals;
+
+  constructor(world: World, dice: Dice) {
+    this.#world = world;
+    this.#dice = dice;
+    this.#floor = new Floor(world);
+    this.#arrivals = new Arrivals(world, dice, { ttls: TTLS });
+  }
+
+  async run(): Promise<void> {
+    const { time } = this.#world;
+    for (let member = 0; member < MEMBERS; member += 1) this.#enter();
+    const endRollouts = rollOut(this.#world, this.#dice, [3_000, 15_000], this.#members, () =>
+      this.#enter(),
+    );
+    for (const { trouble, calm } of ROUNDS) {
+      const mishaps = { ...MACHINES, ...SERVERS, ...PEOPLE };
+      const crashed = (victim: VirtualProcess): void => {
+        this.#members.delete(victim);
+        this.#enter();
+      };
+      await troubled(this.#world, this.#dice, { mishaps, crashed }, trouble);
+      // They go on to come and go for a while.
+      await time.advance(calm);
+    }
+    endRollouts();
+    await time.runUntil(() => this.#isComplete(), MOST_IDLE_MS, 'each shard has an owner');
+    await this.#staysComplete();
+    for (const { stop } of this.#members.values()) stop.abort();
+    await goHome(this.#world, this.#members.keys());
+  }
+
+  /** Runs shards until told to stop; what it may not do now it tries again. */
+  #enter(): void {
+    const process = this.#arrivals.next();
+    const stop = new AbortController();
+    this.#members.set(process, { stop });
+    const actor = { world: this.#world, process, dice: this.#dice };
+    const { signal } = stop;
+    const living = async (): Promise<void> => {
+      while (!signal.aborted) {
+        try {
+          await process.shards
+            .shards('orders', { count: COUNT })
+            .run((owned) => tendShard(actor, owned, this.#floor), {
+              signal,
+            });
+        } catch (error) {
+          if (!isLeaseholdError(error, 'API_ERROR') && !isLeaseholdError(error, 'CLOSED')) {
+            throw error;
+          }
+        }
+        await sleep(process, 1_000);
+      }
+    };
+    living().catch((error: unknown) => this.#world.fail(error));
+  }
+
+  #isComplete(): boolean {
+    return Array.from({ length: COUNT }, (_, shard) => shard).every((shard) =>
+      this.#floor.isOwned(shard),
+    );
+  }
+
+  /** But for works that fail by themselves, which begin again within a second or two. */
+  async #staysComplete(): Promise<void> {
+    const { time } = this.#world;
+    let since = time.now;
+    for (const until = time.now + 20_000; time.now < until;) {
+      await time.advance(LOOK_EVERY_MS);
+      if (this.#isComplete()) since = time.now;
+      else if (time.now - since > MOST_HANDOVER_MS)
+        throw new Violation('stuck', 'a shard has no owner');
+    }
+  }
+}

@@ -1,0 +1,61 @@
+import type { Outcome } from '../../../../src/kube/outcome.ts';
+import type { KubeRequest } from '../../../../src/kube/transport/transport.ts';
+import type { WatchStream } from '../../../../src/kube/informer/watch-stream.ts';
+import type { ApiHandler } from '../../../../src/testing/api-server/handler.ts';
+import type { ApiAnswer } from '../../../../src/testing/api-server/api-request.ts';
+import { DirectAnswers } from '../../../../src/testing/virtual/direct-requests.ts';
+import type { Host } from '../../../../src/testing/virtual/host.ts';
+import type { ApiServer } from './control-plane.ts';
+import type { SentRequest } from './network.ts';
+import { ProcessRequests } from './requests.ts';
+import { WatchConnection } from './watch-connection.ts';
+import type { World } from './world.ts';
+
+/** What one process asks of the embedded API server, where there are Pods too, over a network that fails. */
+export class ClusterRequests extends ProcessRequests {
+  readonly #answers: DirectAnswers;
+
+  constructor(world: World, host: Host, process: string, handler: ApiHandler) {
+    super(world, host, process);
+    const token = handler.tokens.ofUser(process, ['system:masters']);
+    this.#answers = new DirectAnswers(handler, token);
+  }
+
+  openWatch(
+    path: string,
+    query: Readonly<Record<string, string>>,
+    deadline: number,
+    signal: AbortSignal,
+  ): Promise<Outcome<WatchStream>> {
+    const sent = this.sent('watch', this.nameOf({ path }));
+    return this.network.send<WatchStream>(sent, { deadline, signal }, (server) =>
+      this.#answers.watch<WatchStream>(path, query, (answer) => this.#follow(answer, path, server)),
+    );
+  }
+
+  protected nameOf({ path }: Pick<KubeRequest, 'path'>): string {
+    return path.slice(path.lastIndexOf('/') + 1);
+  }
+
+  protected serve<T>(_: SentRequest, request: KubeRequest): Outcome<T> {
+    this.world.writer = this.process;
+    const outcome = this.#answers.request<T>(request);
+    this.world.writer = undefined;
+    return outcome;
+  }
+
+  #follow(
+    answer: Extract<ApiAnswer, { open: unknown }>,
+    path: string,
+    server: ApiServer,
+  ): Outcome<WatchStream> {
+    const parts = { world: this.world, host: this.host, server, open: this.watches };
+    const connection = new WatchConnection(parts, path, () => []);
+    const end = answer.open({
+      write: (line) => connection.say(line.trimEnd()),
+      end: () => connection.finish(),
+    });
+    connection.onClose(end);
+    return { kind: 'done', body: connection.stream, serverTime: undefined };
+  }
+}

@@ -1,0 +1,316 @@
+import type { Channel, ChannelListener, Network } from '../../../../src/lock-server/server/network.ts';
+import type { Host } from '../../../../src/testing/virtual/host.ts';
+import { Dice } from './dice.ts';
+import type { World } from './world.ts';
+
+/** As long as a client waits for a connection. */
+const CONNECT_MS = 3_000;
+/** What was lost on the way is sent again after this time. */
+const AGAIN_MS = 200;
+/** Whose packets nobody takes for so long gives up. */
+const GIVE_UP_MS = 20_000;
+/** A machine that dies, or a connection that was broken at one end, is found out so late. */
+const MOST_UNAWARE_MS = 60_000;
+/** After a pause, a process runs its timers first and reads what has arrived later. */
+const READS_LATE_MS = 5;
+
+/** A process, as far as connections are concerned. */
+export interface Party {
+  readonly host: Host;
+  readonly requests: { readonly network: { readonly slowness: { readonly there: number } } };
+}
+
+interface Server {
+  readonly party: Party;
+  readonly accept: (channel: Channel) => ChannelListener;
+}
+
+/**
+ * Ordered connections between simulated processes. What is sent is late, or is lost with everything after it; a side that
+ * does not send may believe for long in a connection that is none any more.
+ */
+export class Connections {
+  readonly #world: World;
+  readonly #dice: Dice;
+  readonly #servers = new Map<string, Server>();
+  readonly #open = new Set<Pipe>();
+  /** Those that reach API servers, and no other process. */
+  readonly cutOff = new Set<Host>();
+  /** Pairs that do not reach each other. */
+  readonly apart: (readonly [Host, Host])[] = [];
+  #made = 0;
+
+  constructor(world: World, seed: number) {
+    this.#world = world;
+    this.#dice = new Dice(seed * 5_003);
+  }
+
+  /** The network as one process sees it. */
+  of(party: Party): Network {
+    return {
+      dial: ({ address, key }, listener) => {
+        const pipe = new Pipe(this.#world, this.#dice, party, (it) => this.#open.delete(it));
+        this.#open.add(pipe);
+        pipe.near.listener = listener;
+        pipe.connect(() => this.#servers.get(`${address} ${key}`));
+        return pipe.near;
+      },
+      listen: (accept) => {
+        this.#made += 1;
+        const endpoint = { address: `10.0.0.1:${String(this.#made)}`, key: String(this.#made) };
+        const id = `${endpoint.address} ${endpoint.key}`;
+        this.#servers.set(id, { party, accept });
+        return Promise.resolve({ ...endpoint, close: () => void this.#servers.delete(id) });
+      },
+    };
+  }
+
+  /** Those of one process that are not over at both ends. */
+  openOf(host: Host): readonly Pipe[] {
+    return [...this.#open].filter((pipe) => pipe.isOf(host));
+  }
+
+  /** The process has died. Its machine tells the others, unless that is gone as well. */
+  crashed(host: Host): void {
+    const isTold = this.#dice.chance(0.6);
+    for (const pipe of this.openOf(host)) pipe.crashed(host, isTold);
+  }
+
+  /** Connections that are gone are found to be so. */
+  mend(): void {
+    for (const pipe of [...this.#open]) pipe.mend();
+  }
+}
+
+type Packet = { readonly leavesAt: number } & (
+  { readonly kind: 'text'; readonly text: string } | { readonly kind: 'opened' | 'end' | 'closed' }
+);
+
+/** One side of a connection. */
+class End implements Channel {
+  listener: ChannelListener | undefined;
+  party: Party | undefined;
+  /** Whether its process has closed it, or knows that it is closed. */
+  isOver = false;
+  /** When its process has died. */
+  diedAt = Infinity;
+  /** What it has sent, and the other side has not taken. */
+  readonly way: Packet[] = [];
+  /** When the last of that arrives at the earliest. */
+  lastAt = 0;
+  readonly inbox: Packet[] = [];
+  readonly #pipe: Pipe;
+
+  constructor(pipe: Pipe, party?: Party) {
+    this.#pipe = pipe;
+    this.party = party;
+  }
+
+  get host(): Host | undefined {
+    return this.party?.host;
+  }
+
+  get backlog(): number {
+    return this.way.reduce((sum, it) => sum + (it.kind === 'text' ? it.text.length : 0), 0);
+  }
+
+  readonly write = (text: string): void => {
+    this.#pipe.send(this, { kind: 'text', text });
+  };
+
+  /** What arrives nevertheless is read a little earlier. */
+  readonly pause = (): void => undefined;
+  readonly resume = (): void => undefined;
+
+  readonly end = (): void => this.#pipe.send(this, { kind: 'end' });
+
+  readonly destroy = (): void => {
+    if (this.isOver) return;
+    this.#pipe.send(this, { kind: 'closed' });
+    this.#pipe.close(this, 'destroyed');
+  };
+}
+
+/** One connection. */
+export class Pipe {
+  readonly near: End;
+  readonly far: End;
+  readonly #world: World;
+  readonly #dice: Dice;
+  readonly #onOver: (pipe: Pipe) => void;
+  /** Nothing arrives before then, from either side. */
+  #stuckUntil = 0;
+  /** Nothing arrives any more. */
+  #isBroken = false;
+  /** Called when the handshake is over. */
+  #opened: () => void = () => undefined;
+
+  constructor(world: World, dice: Dice, party: Party, onOver: (pipe: Pipe) => void) {
+    this.#world = world;
+    this.#dice = dice;
+    this.#onOver = onOver;
+    this.near = new End(this, party);
+    this.far = new End(this);
+  }
+
+  isOf(host: Host): boolean {
+    return this.near.host === host || this.far.host === host;
+  }
+
+  connect(find: () => Server | undefined): void {
+    const { near, far } = this;
+    this.#opened = near.host?.schedule(CONNECT_MS, near.destroy) ?? this.#opened;
+    this.#reach(near, 0, () => {
+      const server = find();
+      if (!server || server.party.host.state === 'crashed') {
+        far.isOver = true;
+        this.close(near, 'nobody answers there');
+        return;
+      }
+      far.party = server.party;
+      server.party.host.run(() => {
+        // A handshake that nobody waits for any more.
+        if (near.isOver) this.close(far, 'never opened');
+        if (far.isOver) return;
+        far.listener = server.accept(far);
+        this.send(far, { kind: 'opened' });
+      });
+    });
+  }
+
+  send(
+    from: End,
+    what:
+      | { readonly kind: 'text'; readonly text: string }
+      | { readonly kind: 'opened' | 'end' | 'closed' },
+  ): void {
+    const { host } = from;
+    if (from.isOver || !host) return;
+    // Between the last look and the sending anything may happen.
+    if (host.state !== 'crashed') host.hesitate();
+    const { time } = this.#world;
+    const leavesAt = host.reached;
+    from.way.push({ ...what, leavesAt });
+    const at = Math.max(from.lastAt, leavesAt + this.#latency(from));
+    from.lastAt = at;
+    time.schedule(at - time.now, () => this.#arrive(from, time.now));
+  }
+
+  /** This side is closed: its process hears of it, if it lives. */
+  close(end: End, why: string): void {
+    if (end.isOver) return;
+    end.isOver = true;
+    if (end === this.near) this.#opened();
+    const { host, listener } = end;
+    if (host && listener) this.#world.time.schedule(0, () => host.run(() => listener.closed(why)));
+    if (this.near.isOver && this.far.isOver) this.#onOver(this);
+  }
+
+  /** Nothing arrives for a while, and then everything. */
+  hold(duration: number): void {
+    this.#stuckUntil = Math.max(this.#stuckUntil, this.#world.time.now + duration);
+  }
+
+  /** What is on its way is lost. One side learns of it soon, and the other one perhaps late. */
+  break(): void {
+    const [first, second] = this.#dice.chance(0.5) ? [this.near, this.far] : [this.far, this.near];
+    this.#isBroken = true;
+    this.close(first, 'connection reset');
+    this.#closeLater(second);
+  }
+
+  crashed(host: Host, isTold: boolean): void {
+    const [own, other] = this.near.host === host ? [this.near, this.far] : [this.far, this.near];
+    own.diedAt = this.#world.time.now;
+    if (isTold) this.send(own, { kind: 'closed' });
+    else this.#closeLater(other);
+    own.isOver = true;
+    if (other.isOver) this.#onOver(this);
+  }
+
+  mend(): void {
+    this.#stuckUntil = 0;
+    if (this.near.isOver === this.far.isOver) return;
+    // What a side has said before its end may still be on its way.
+    const [left, gone] = this.near.isOver ? [this.far, this.near] : [this.near, this.far];
+    if (this.#isBroken || gone.way.length === 0) this.close(left, 'connection reset');
+  }
+
+  #closeLater(end: End): void {
+    const { time } = this.#world;
+    time.schedule(this.#dice.mostlyShort(MOST_UNAWARE_MS), () => this.close(end, 'timed out'));
+  }
+
+  #latency({ party }: End): number {
+    return this.#world.latency() + (party?.requests.network.slowness.there ?? 0);
+  }
+
+  #reach(from: End, since: number, task: () => void): void {
+    const { time } = this.#world;
+    time.schedule(since + this.#latency(from), () => {
+      if (from.isOver) return;
+      if (this.#isHeld) this.#reach(from, AGAIN_MS, task);
+      else task();
+    });
+  }
+
+  get #isHeld(): boolean {
+    const { cutOff, apart } = this.#world.connections;
+    const isCut = [this.near, this.far].some(
+      ({ host }) => host !== undefined && (host.cut || cutOff.has(host)),
+    );
+    const isApart = apart.some((pair) => pair.every((host) => this.isOf(host)));
+    return isCut || isApart || this.#world.time.now < this.#stuckUntil;
+  }
+
+  /** The next packet of this side gets through, or is tried again. */
+  #arrive(from: End, since: number): void {
+    const { time } = this.#world;
+    const to = from === this.near ? this.far : this.near;
+    if (this.#isBroken) return;
+    if (this.#isHeld) {
+      if (time.now - since >= GIVE_UP_MS) {
+        this.#isBroken = true;
+        this.close(from, 'no answer');
+        this.#closeLater(to);
+        return;
+      }
+      time.schedule(AGAIN_MS, () => this.#arrive(from, since));
+      return;
+    }
+    const packet = from.way.shift();
+    // Its process has died before it could send that.
+    if (!packet || (packet.leavesAt > from.diedAt && packet.kind !== 'closed')) return;
+    const { host } = to;
+    if (!host || to.isOver) return;
+    to.inbox.push(packet);
+    const take = (): void => this.#take(to);
+    if (host.awake) host.run(take);
+    else {
+      host.run(() => {
+        time.schedule(this.#dice.random() * READS_LATE_MS, () => host.run(take));
+      });
+    }
+  }
+
+  #take(end: End): void {
+    const packet = end.inbox.shift();
+    if (!packet || end.isOver) return;
+    switch (packet.kind) {
+      case 'opened':
+        this.#opened();
+        end.listener?.opened?.();
+        break;
+      case 'text':
+        end.listener?.received(packet.text);
+        break;
+      case 'end':
+        // It ends its own side after what it has written.
+        this.send(end, { kind: 'closed' });
+        this.close(end, 'the other side has ended it');
+        break;
+      case 'closed':
+        this.close(end, 'the other side has closed it');
+    }
+  }
+}

@@ -1,0 +1,422 @@
+import { SILENT, type Announcer } from '../../../../src/kube/lease/announcer.ts';
+import type { Random } from '../../../../src/util/clock.ts';
+import type { OwnerReference } from '../../../../src/protocol/lease.ts';
+import type { LeaseholdEvent, Observer } from '../../../../src/util/events.ts';
+import type { Parts } from '../../../../src/util/parts.ts';
+import { leaseName } from '../../../../src/protocol/lease-name.ts';
+import { MARGIN } from '../../../../src/protocol/validity.ts';
+import { Principal } from '../../../../src/kube/principal.ts';
+import { Works } from '../../../../src/util/works.ts';
+import { SharedState } from '../../../../src/client/shared-state.ts';
+import { Election } from '../../../../src/primitives/election/election.ts';
+import {
+  electionSettings,
+  type ElectionOptions,
+  type StandOptions,
+} from '../../../../src/primitives/election/options.ts';
+import { candidateList } from '../../../../src/client/elections.ts';
+import type { Leadership } from '../../../../src/primitives/election/term.ts';
+import type { StatusReader } from '../../../../src/protocol/status.ts';
+import { statusReader } from '../../../../src/inspect/status-reader.ts';
+import { leaseApi, type LeaseApi } from '../../../../src/kube/lease/lease-api.ts';
+import { Hold, type Held } from '../../../../src/primitives/lock/held.ts';
+import { LockServer } from '../../../../src/lock-server/client/lock-server.ts';
+import { seldomRenewed, Service } from '../../../../src/lock-server/client/service.ts';
+import type { Host as ServingHost } from '../../../../src/lock-server/server/partition-host.ts';
+import { PARTITIONS } from '../../../../src/lock-server/server/messages.ts';
+import { serviceNames } from '../../../../src/lock-server/server/service-names.ts';
+import { serve } from '../../../../src/lock-server/server/serve.ts';
+import { Groups } from '../../../../src/primitives/group/group.ts';
+import { MOST_HOLD_WATCHES, type HoldSpec } from '../../../../src/primitives/lock/context.ts';
+import type { AcquireOptions, Lock, TryOptions } from '../../../../src/primitives/lock/lock.ts';
+import { Locks } from '../../../../src/primitives/lock/locks.ts';
+import { ReadWriteLock } from '../../../../src/primitives/lock/read-write-lock.ts';
+import type { Workshop } from '../../../../src/kube/lease/compare-and-swap.ts';
+import { Schedules } from '../../../../src/primitives/schedule/job.ts';
+import { Deaths } from '../../../../src/session/deaths.ts';
+import type { Session } from '../../../../src/session/session.ts';
+import { Sessions } from '../../../../src/session/sessions.ts';
+import { AllShards } from '../../../../src/primitives/shards/shards.ts';
+import { Host } from '../../../../src/testing/virtual/host.ts';
+import type { Claim } from '../invariants/claims.ts';
+import { SimulatedRequests, type ProcessRequests } from './requests.ts';
+import type { World } from './world.ts';
+
+export interface ProcessOptions {
+  /** Seconds; 15 by default. */
+  readonly ttl?: number;
+  readonly announcer?: Announcer;
+  /** What its application does when it hears of an event. */
+  readonly onEvent?: Observer;
+  /** How fast its clocks run. */
+  readonly rate?: number;
+  /** Milliseconds by which its wall clock is off. */
+  readonly skew?: number;
+  /** Its identity in Leases; its name if undefined. */
+  readonly identity?: string;
+  /** The Pod that it runs in, and as which container. */
+  readonly owner?: OwnerReference;
+  readonly container?: string;
+  /** See `SessionOptions`. */
+  readonly restAfter?: number | undefined;
+  /** What it talks to; the store of the world if undefined. */
+  readonly connect?: (host: Host) => ProcessRequests;
+}
+
+const DEADLINE_MS = 10_000;
+const ROUNDING_MS = 0.001;
+
+/** One simulated process: its own clock, network, sessions, locks and elections. */
+export class VirtualProcess {
+  readonly name: string;
+  readonly host: Host;
+  readonly requests: ProcessRequests;
+  readonly api: LeaseApi;
+  readonly sessions: Sessions;
+  /** For lock servers. */
+  readonly #clientSessions: Sessions;
+  readonly deaths: Deaths;
+  readonly locks: Locks;
+  readonly schedules: Schedules;
+  readonly groups: Groups;
+  readonly shards: AllShards;
+  readonly shared: SharedState;
+  readonly events: (LeaseholdEvent & { at: number })[] = [];
+  readonly works = new Works();
+  readonly #world: World;
+  readonly #parts: Parts;
+  readonly #status: StatusReader;
+  readonly #elections = new Set<Election>();
+  readonly #services = new Map<string, { readonly service: Service; readonly locks: LockServer }>();
+  readonly #ttl: number;
+  readonly #announcer: Announcer | undefined;
+  readonly #identity: string;
+  #closing: Promise<void> | undefined;
+  readonly #claims = new Map<object, Claim>();
+  readonly #byAttempt = new Map<string, Held>();
+  /** By attempt and fence: fences of two locks may be equal. */
+  readonly #byGrant = new Map<string, Held>();
+  #lastAcquired: { attempt: string; fence: bigint } | undefined;
+
+  constructor(world: World, name: string, random: Random, options: ProcessOptions) {
+    this.name = name;
+    this.#world = world;
+    this.#identity = options.identity ?? name;
+    this.host = new Host(world.time);
+    this.host.rate = options.rate ?? 1;
+    this.host.skew = options.skew ?? 0;
+    this.host.hesitation = () => world.hesitation?.() ?? 0;
+    this.requests = options.connect?.(this.host) ?? new SimulatedRequests(world, this.host, name);
+    this.api = leaseApi(this.requests, 'default', DEADLINE_MS);
+    const observe = (event: LeaseholdEvent): void => {
+      this.#observe(event);
+      options.onEvent?.(event);
+    };
+    const parts = { clock: this.host, random, observe };
+    this.#parts = parts;
+    const { announcer, owner, container, restAfter, ttl = 15 } = options;
+    this.#announcer = announcer;
+    this.#ttl = ttl * 1_000;
+    const settings = { identity: this.#identity, ttl, owner, container, announcer, restAfter };
+    const began = (session: Session): void => world.registry.began(name, this.host, session);
+    this.sessions = new RegisteredSessions(began, this.api, parts, settings);
+    this.#clientSessions = new RegisteredSessions(began, this.api, parts, seldomRenewed(settings));
+    this.deaths = new Deaths(this.api, parts);
+    const { api, sessions, deaths } = this;
+    this.#status = statusReader({ api, clock: this.host }, new AbortController().signal);
+    const { works } = this;
+    const context = {
+      api,
+      parts,
+      sessions,
+      deaths,
+      holdWatches: { left: MOST_HOLD_WATCHES },
+      toldDeadlocks: new Set<string>(),
+      works,
+      status: this.#status,
+    };
+    this.locks = new Locks(context);
+    this.groups = new Groups(context);
+    this.shards = new AllShards(context);
+    this.schedules = new Schedules({ ...context, identity: this.#identity });
+    this.shared = new SharedState(context);
+  }
+
+  /** What people work with. */
+  get workshop(): Workshop {
+    return { api: this.api, clock: this.host };
+  }
+
+  get alive(): boolean {
+    return this.host.state !== 'crashed';
+  }
+
+  lock(name: string, ask?: HoldSpec): Lock {
+    return this.locks.lock(name, ask);
+  }
+
+  /** `acquire`, watched by the invariants. */
+  async acquire(lock: string, options: AcquireOptions = {}, ask?: HoldSpec): Promise<Held> {
+    const over = this.#world.progress.waits(lock, () => this.host.awake);
+    try {
+      return this.#tracked(lock, await this.#take(lock, options, ask), ask);
+    } finally {
+      over();
+    }
+  }
+
+  /** `tryAcquire`, watched by the invariants. */
+  async tryAcquire(
+    lock: string,
+    options: TryOptions = {},
+    ask?: HoldSpec,
+  ): Promise<Held | undefined> {
+    const held = await this.#tried(lock, options, ask);
+    return held && this.#tracked(lock, held, ask);
+  }
+
+  /** `downgrade`, watched by the invariants: from here on the hold that is passed writes no more. */
+  async downgrade(lock: string, held: Held): Promise<Held> {
+    this.stopsWorking(held);
+    const ask = { mode: 'shared' } as const;
+    const both = new ReadWriteLock(lock, this.lock(lock, ask), this.lock(lock));
+    return this.#tracked(lock, await both.downgrade(held), ask);
+  }
+
+  election(name: string, options: ElectionOptions = {}): Election {
+    const parts = this.#parts;
+    const context = {
+      api: this.api,
+      parts,
+      name: leaseName(name),
+      status: this.#status,
+      principal: new Principal(),
+      announcer: this.#announcer ?? SILENT,
+      keepListed: candidateList({ parts, locks: this.locks }),
+    };
+    const settings = electionSettings(options, `${this.#identity}_1`);
+    const election = new Election(context, this.works, settings);
+    this.#elections.add(election);
+    return election;
+  }
+
+  /** `acquire` of an election, watched by the invariants. */
+  async lead(
+    election: Election,
+    signal?: AbortSignal,
+    options: StandOptions = {},
+  ): Promise<Leadership> {
+    const name = `election ${election.name}`;
+    const over = this.#world.progress.waits(name, () => this.host.awake);
+    try {
+      const term = await election.acquire(signal ? { ...options, signal } : options);
+      this.claim(term, {
+        name,
+        who: `${this.name} (${String(term.fence)})`,
+        fence: term.fence,
+        isRelied: () => this.alive && this.host.peek(() => term.valid),
+        isStolen: false,
+      });
+      return term;
+    } finally {
+      over();
+    }
+  }
+
+  /** The locks of the servers of this name. */
+  server(name: string): LockServer {
+    const known = this.#services.get(name);
+    if (known) return known.locks;
+    const { works } = this;
+    const service = new Service(name, {
+      ...{ sessions: this.#clientSessions, works, parts: this.#parts, status: this.#status },
+      ...{ network: this.#world.connections.of(this) },
+      group: (members) => this.groups.group(members),
+    });
+    const locks = new LockServer(service, `${this.name} ${name}`, (lock) => lock);
+    this.#services.set(name, { service, locks });
+    return locks;
+  }
+
+  /** Is a lock server of this name until `signal` aborts. */
+  serve(
+    name: string,
+    signal: AbortSignal,
+    onReady: (host: ServingHost) => void = () => undefined,
+  ): Promise<void> {
+    const { api, sessions, deaths } = this;
+    const network = this.#world.connections.of(this);
+    const shards = this.shards.shards(serviceNames(name).shards, { count: PARTITIONS });
+    const context = { api, sessions, deaths, shards, network, parts: this.#parts, ttl: this.#ttl };
+    return serve(context, name, signal, onReady);
+  }
+
+  /** The grant by which it holds or leads. */
+  claimOf(held: Held | Leadership): Claim | undefined {
+    return this.#claims.get(held);
+  }
+
+  /** Everything in the order in which a client closes it. */
+  close(): Promise<void> {
+    this.#closing ??= this.#close();
+    return this.works.untilOver(this.#closing);
+  }
+
+  async #close(): Promise<void> {
+    const { shards, locks, groups, schedules, shared } = this;
+    const services = [...this.#services.values()].map(({ service }) => service);
+    const all = [...services, shards, locks, groups, schedules, shared, ...this.#elections];
+    await Promise.all(all.map((one) => one.close()));
+    this.deaths.close();
+    await Promise.all([this.sessions.close(this.works.finished()), this.#clientSessions.close()]);
+  }
+
+  crash(): void {
+    this.host.crash();
+    this.requests.close();
+    this.#world.connections.crashed(this.host);
+  }
+
+  eventsOf<T extends LeaseholdEvent['type']>(
+    type: T,
+  ): (Extract<LeaseholdEvent, { type: T }> & { at: number })[] {
+    return this.events.filter(
+      (event): event is Extract<LeaseholdEvent, { type: T }> & { at: number } =>
+        event.type === type,
+    );
+  }
+
+  #take(lock: string, options: AcquireOptions, ask?: HoldSpec): Promise<Held> {
+    if (ask?.mode !== 'permit') return this.lock(lock, ask).acquire(options);
+    const { weight: permits = 1, of = 1 } = ask;
+    return this.locks.semaphore(lock, of).acquire({ ...options, permits });
+  }
+
+  #tried(lock: string, options: TryOptions, ask?: HoldSpec): Promise<Held | undefined> {
+    if (ask?.mode !== 'permit') return this.lock(lock, ask).tryAcquire(options);
+    const { weight: permits = 1, of = 1 } = ask;
+    return this.locks.semaphore(lock, of).tryAcquire({ ...options, permits });
+  }
+
+  #observe(event: LeaseholdEvent): void {
+    const { time, invariants } = this.#world;
+    this.events.push({ ...event, at: time.now });
+    if (event.type === 'acquired') this.#lastAcquired = event;
+    const held =
+      event.type === 'lost'
+        ? this.#byAttempt.get(event.attempt)
+        : event.type === 'expired'
+          ? this.#byGrant.get(`${event.attempt} ${String(event.fence)}`)
+          : undefined;
+    const claim = held && this.#claims.get(held);
+    if (claim) invariants.ended(claim);
+  }
+
+  #tracked(lock: string, held: Held, ask?: HoldSpec): Held {
+    const { registry } = this.#world;
+    const attempt = this.#attemptOf(held.fence);
+    const claim = {
+      name: lock,
+      who: `${this.name} (${String(held.fence)})`,
+      fence: held.fence,
+      isRelied: () => registry.isAttemptRelied(attempt),
+      ...(ask ? companyOf(ask) : {}),
+      get isStolen() {
+        return registry.isStolen(attempt);
+      },
+      get isRevived() {
+        return registry.isRevived(attempt);
+      },
+      isBroughtBack: registry.wasStolen(attempt),
+    };
+    this.#byAttempt.set(attempt, held);
+    this.#byGrant.set(`${attempt} ${String(held.fence)}`, held);
+    this.holds(held, claim);
+    return held;
+  }
+
+  /**
+   * It was granted this lock: the invariants watch it until its release. If it is lost, they assume that the work
+   * needs the whole margin to stop, unless {@link stopsWorking} is called.
+   *
+   * @param ttl - milliseconds; a lower bound of the TTL for which others count the hold
+   */
+  holds(held: Held, claim: Claim, ttl = this.#ttl): void {
+    if (!(held instanceof Hold)) throw new TypeError('a reentrant hold cannot be tracked');
+    const release = held.release.bind(held);
+    held.release = () => {
+      if (held.loss) this.#world.invariants.ended(claim);
+      else this.stopsWorking(held);
+      return release();
+    };
+    this.claim(held, claim);
+    this.#world.check(() => this.#world.margins.started(claim, this.#protection(held, ttl)));
+  }
+
+  /** No work runs under this hold any more. */
+  stopsWorking(held: Held): void {
+    const claim = this.#claims.get(held);
+    if (!claim) return;
+    this.#world.invariants.ended(claim);
+    this.#world.margins.stopped(claim);
+  }
+
+  /** Returns a check of whether the hold is valid or within its margin, which ends a TTL after the last renewal was sent. */
+  #protection(hold: Pick<Hold, 'entry' | 'loss' | 'signal'>, ttl: number): () => boolean {
+    const { time, processes } = this.#world;
+    let { validUntil } = hold.entry;
+    const update = (): void => void (validUntil = Math.max(validUntil, hold.entry.validUntil));
+    hold.signal.addEventListener('abort', update);
+    return () => {
+      // Closing the client and `atMost` both give the lock up although its work may go on.
+      if (!this.alive || this.#closing || hold.loss?.code === 'EXPIRED') return false;
+      if (!hold.loss) update();
+      const sentAt = (validUntil - ttl * (1 - MARGIN)) / this.host.rate;
+      const fastestClock = Math.max(...processes.map(({ host }) => host.rate));
+      return time.now < sentAt + ttl / fastestClock - ROUNDING_MS;
+    };
+  }
+
+  /** It was granted this: from now on the invariants watch it. */
+  claim(held: object, claim: Claim): void {
+    this.#claims.set(held, claim);
+    try {
+      this.#world.invariants.granted(claim);
+    } catch (error) {
+      this.#world.fail(error);
+      throw error;
+    }
+  }
+
+  /** The process has just told of it; of several locks that were granted together, the right one. */
+  #attemptOf(fence: bigint): string {
+    if (this.#lastAcquired?.fence === fence) return this.#lastAcquired.attempt;
+    const told = this.events.findLast(
+      (event) => event.type === 'acquired' && event.fence === fence,
+    );
+    if (told && 'attempt' in told) return told.attempt;
+    const unknown = new Error(`${this.name} holds ${String(fence)}, and was granted no such thing`);
+    this.#world.fail(unknown);
+    throw unknown;
+  }
+}
+
+function companyOf({ mode, weight = 1, of = 0 }: HoldSpec): Pick<Claim, 'beside'> {
+  return mode === 'exclusive' ? {} : { beside: { mode, weight, limit: of } };
+}
+
+/** Says which sessions there are, as soon as they may be named. */
+class RegisteredSessions extends Sessions {
+  readonly #began: (session: Session) => void;
+
+  constructor(began: (session: Session) => void, ...rest: ConstructorParameters<typeof Sessions>) {
+    super(...rest);
+    this.#began = began;
+  }
+
+  override async current(): Promise<Session> {
+    const session = await super.current();
+    this.#began(session);
+    return session;
+  }
+}

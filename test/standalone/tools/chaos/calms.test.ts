@@ -1,0 +1,42 @@
+import { expect, test } from 'vitest';
+import { calmsOf, recoveryLimit, type Evidence } from '../../../cluster/chaos/evidence.ts';
+import type { Fault } from '../../../cluster/chaos/history.ts';
+
+const ttl = 2_000;
+const limit = recoveryLimit(ttl);
+const storms = [
+  { at: 1_000, until: 5_000, single: false },
+  { at: 20_000, until: 25_000, single: true },
+];
+
+function calms(...stalls: [at: number, until: number, target?: string][]): number[][] {
+  const faults = stalls.map(([at, until, target = 'machine']): Fault => ({
+    ...{ kind: 'machine-stall', target, at, until },
+  }));
+  const evidence: Evidence = { processes: [], ttl, storms, faults };
+  return calmsOf(evidence).map(({ from, dueAt, until }) => [from, dueAt, until]);
+}
+
+test('a calm lasts from one storm to the next, and all is due in time', () => {
+  expect(calms()).toEqual([
+    [5_000, 5_000 + limit, 20_000],
+    [25_000, 25_000 + limit, Infinity],
+  ]);
+});
+
+test('time in which the machine stood still is given back, once', () => {
+  const [first] = calms([6_000, 6_300], [6_100, 6_400], [30_000, 30_400]);
+  expect(first).toEqual([5_000, 5_000 + limit + 400, 20_000]);
+});
+
+test('it begins again after what may have cost a session, of one worker too', () => {
+  const times = calms([8_000, 9_000, 'w1'], [24_000, 26_000]).map(([from, , until]) => [
+    from,
+    until,
+  ]);
+  expect(times).toEqual([
+    [5_000, 8_000],
+    [9_000, 20_000],
+    [26_000, Infinity],
+  ]);
+});

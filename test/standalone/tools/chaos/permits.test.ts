@@ -1,0 +1,93 @@
+import { describe, expect, test } from 'vitest';
+import type { Company, Line } from '../../../cluster/chaos/history.ts';
+import { fenceOf, history, hold, rules } from '../../../cluster/chaos/recorded.ts';
+
+/** A hold of so many of four permits. */
+function take(
+  weight: number,
+  ...[call, version, from, until, release]: [number, number, number, number, number?]
+): Line[] {
+  const permits: Company = { mode: 'permit', weight, limit: 4 };
+  return hold(call, version, from, until, release, permits);
+}
+
+describe('permits', () => {
+  const three = history('w0.1', take(3, 1, 10, 1_000, 3_000, 1_500));
+
+  test('as many as there are may be held at the same time, of one process and of others', () => {
+    const one = history('w1.1', take(1, 1, 11, 1_100, 3_000, 1_600));
+    const all = history('w0.1', [
+      ...take(2, 1, 10, 1_000, 3_000, 1_500),
+      ...take(2, 2, 11, 1_100, 3_000, 1_500),
+    ]);
+    const later = history('w1.1', take(4, 1, 12, 1_501, 3_000, 1_600));
+    expect(rules([three, one])).toEqual([]);
+    expect(rules([all, later])).toEqual([]);
+  });
+
+  test('more are found, by one process as by others', () => {
+    const two = history('w1.1', take(2, 1, 11, 1_499, 3_000, 1_600));
+    const own = history(
+      'w0.1',
+      take(3, 1, 10, 1_000, 3_000, 1_500),
+      take(2, 2, 11, 1_100, 3_000, 1_200),
+    );
+    expect(rules([three, two])).toEqual(['permits']);
+    expect(rules([own])).toEqual(['permits']);
+  });
+
+  test('it is the sum at one moment that counts, not of all that overlap', () => {
+    const others = history(
+      'w1.1',
+      take(1, 1, 11, 1_050, 3_000, 1_100),
+      take(1, 2, 12, 1_150, 3_000, 1_200),
+      take(1, 3, 14, 1_250, 3_000),
+    );
+    expect(rules([three, others])).toEqual([]);
+    const more = history('w2.1', take(1, 1, 13, 1_160, 3_000, 1_170));
+    expect(rules([three, others, more])).toEqual(['permits']);
+  });
+
+  test('one that is found to overlap only when all have ended is found, too', () => {
+    const long = history('w0.1', take(2, 1, 10, 1_000, 3_000, 2_900));
+    const short = history(
+      'w1.1',
+      take(2, 1, 11, 1_100, 3_000, 1_200),
+      take(3, 2, 12, 1_300, 3_000, 1_400),
+      take(2, 3, 13, 1_500, 3_000, 1_600),
+    );
+    expect(rules([long, short])).toEqual(['permits']);
+  });
+});
+
+describe('fencing tokens of permits', () => {
+  const first = history('w0.1', take(1, 1, 10, 1_000, 3_000, 1_200));
+
+  test('must be higher than all that were held when they were asked for', () => {
+    const higher = history('w1.1', take(1, 1, 11, 1_100, 3_000, 1_200));
+    const same = history('w1.1', take(1, 1, 10, 1_100, 3_000, 1_200));
+    const lower = history('w1.1', take(1, 1, 9, 1_300, 3_000, 1_400));
+    expect(rules([first, higher])).toEqual([]);
+    expect(rules([first, same])).toEqual(['fence']);
+    expect(rules([first, lower])).toEqual(['fence']);
+  });
+
+  test('may be the same, or lower, of those that were asked for together', () => {
+    const beside: Company = { mode: 'permit', weight: 1, limit: 4 };
+    const asked = (version: number): Line[] => [
+      { type: 'wait', at: 900, call: 1, lock: 'a', how: 'patient', beside },
+      {
+        type: 'held',
+        at: 1_010,
+        call: 1,
+        lock: 'a',
+        until: 3_000,
+        fence: fenceOf(version),
+        beside,
+      },
+      { type: 'release', at: 1_020, call: 1 },
+    ];
+    expect(rules([first, history('w1.1', asked(10))])).toEqual([]);
+    expect(rules([first, history('w1.1', asked(9))])).toEqual([]);
+  });
+});

@@ -1,0 +1,124 @@
+import { describe, expect, test } from 'vitest';
+import type { Company, Line } from '../../../cluster/chaos/history.ts';
+import { fenceOf, history, hold, killed, rules, type Recorded } from '../../../cluster/chaos/recorded.ts';
+
+const beside: Company = { mode: 'shared' };
+
+type Times = [call: number, version: number, from: number, until: number, release?: number];
+
+function reading(...[call, version, from, until, release]: Times): Line[] {
+  return hold(call, version, from, until, release, beside);
+}
+
+/** A write that ends with the call of `downgrade`, and what comes of it. */
+function downgrade(calledAt: number, fence: string | undefined, readFrom: number): Line[] {
+  return [
+    { type: 'release', at: calledAt, call: 1 },
+    { type: 'wait', at: calledAt, call: 2, lock: 'a', how: 'downgrade', beside },
+    fence === undefined
+      ? { type: 'unheld', at: readFrom, call: 2, outcome: 'LOST' }
+      : { type: 'held', at: readFrom, call: 2, lock: 'a', until: 3_000, fence, beside },
+    ...(fence === undefined ? [] : [{ type: 'release', at: readFrom + 100, call: 2 } as const]),
+  ];
+}
+
+describe('readers', () => {
+  const first = history('w0.1', reading(1, 10, 1_000, 3_000, 1_500));
+
+  test('may be beside each other', () => {
+    const others = history(
+      'w1.1',
+      reading(1, 11, 1_100, 3_000, 1_200),
+      reading(2, 11, 1_150, 3_000, 1_200),
+    );
+    expect(rules([first, others])).toEqual([]);
+  });
+
+  test('never beside a writer, whoever came first', () => {
+    const late = history('w1.1', hold(1, 11, 1_499, 3_000, 1_600));
+    const early = history('w1.1', hold(1, 9, 900, 3_000, 1_001));
+    const between = history('w1.1', hold(1, 11, 1_501, 3_000, 1_600));
+    expect(rules([first, late])).toEqual(['exclusion']);
+    expect(rules([early, first])).toEqual(['exclusion']);
+    expect(rules([first, between])).toEqual([]);
+  });
+
+  test('each of several counts, also of the own process', () => {
+    const other = history('w1.1', reading(1, 11, 1_100, 3_000, 1_200));
+    const own = history(
+      'w0.1',
+      reading(1, 10, 1_000, 3_000, 1_500),
+      hold(2, 12, 1_110, 3_000, 1_120),
+    );
+    expect(rules([own])).toEqual(['exclusion']);
+    expect(rules([own, other])).toEqual(['exclusion']);
+  });
+});
+
+describe('fencing tokens of readers and writers', () => {
+  const writer = history('w0.1', hold(1, 10, 1_000, 3_000, 1_100));
+
+  test('a writer’s is higher than those of all readers before it', () => {
+    const readers = history(
+      'w1.1',
+      reading(1, 12, 1_200, 3_000, 1_300),
+      reading(2, 11, 1_210, 3_000, 1_310),
+    );
+    const next = (version: number): Recorded =>
+      history('w2.1', hold(1, version, 1_400, 3_000, 1_500));
+    expect(rules([writer, readers, next(13)])).toEqual([]);
+    expect(rules([writer, readers, next(12)])).toEqual(['fence']);
+    expect(rules([writer, readers, next(11)])).toEqual(['fence']);
+  });
+
+  test('a reader’s is higher than those of all writers before it, and says nothing of readers', () => {
+    const high = history('w1.1', reading(1, 15, 1_200, 3_000, 1_300));
+    const later = (version: number): Recorded =>
+      history('w2.1', reading(1, version, 1_210, 3_000, 1_310));
+    expect(rules([writer, high, later(11)])).toEqual([]);
+    expect(rules([writer, high, later(10)])).toEqual(['fence']);
+    expect(rules([writer, high, later(9)])).toEqual(['fence']);
+  });
+});
+
+describe('a downgrade', () => {
+  const next = String(BigInt(fenceOf(10)) + 1n);
+  const written = hold(1, 10, 1_000, 3_000);
+  const good = history('w0.1', written, downgrade(1_100, next, 1_300));
+
+  test('is a read from its call on: others may read, and nobody may write', () => {
+    const reader = history('w1.1', reading(1, 11, 1_200, 3_000, 1_350));
+    const within = history('w1.1', hold(1, 11, 1_150, 3_000, 1_160));
+    const after = history('w1.1', hold(1, 11, 1_401, 3_000, 1_500));
+    expect(rules([good, reader])).toEqual([]);
+    expect(rules([good, within])).toEqual(['exclusion']);
+    expect(rules([good, after])).toEqual([]);
+  });
+
+  test('that has failed claims nothing', () => {
+    const failed = history('w0.1', written, downgrade(1_100, undefined, 1_300));
+    const within = history('w1.1', hold(1, 11, 1_150, 3_000, 1_160));
+    expect(rules([failed, within])).toEqual([]);
+  });
+
+  test('that a kill has cut short claims nothing', () => {
+    const lines = downgrade(1_100, undefined, 1_300).slice(0, 2);
+    const dead = killed(history('w0.1', written, lines), 1_120, 'alone');
+    const within = history('w1.1', hold(1, 11, 1_150, 3_000, 1_160));
+    expect(rules([dead, within])).toEqual([]);
+  });
+
+  test('fails only with the loss of the lock', () => {
+    const lines = downgrade(1_100, undefined, 1_300);
+    const refused = lines.with(2, { type: 'unheld', at: 1_300, call: 2, outcome: 'TIMEOUT' });
+    expect(rules([history('w0.1', written, refused)])).toEqual(['error']);
+  });
+
+  test('has a fencing token that is higher than that of its write', () => {
+    const same = history('w0.1', written, downgrade(1_100, fenceOf(10), 1_300));
+    const writer = (version: number): Recorded =>
+      history('w1.1', hold(1, version, 1_401, 3_000, 1_500));
+    expect(rules([same])).toEqual(['fence']);
+    expect(rules([good, writer(10)])).toEqual(['fence']);
+  });
+});

@@ -1,0 +1,36 @@
+import { expect, it, vi } from 'vitest';
+import type { Board } from '../../../../demo/board.ts';
+import { Player } from '../../../../demo/player.ts';
+import type { Moment } from '../../../../demo/story.ts';
+
+const board = {
+  workers: [
+    { name: 'worker-1', state: 'running' },
+    { name: 'worker-2', state: 'frozen' },
+  ],
+  orders: { turns: 0, servers: [{ name: 'lock-server-1', state: 'running' }] },
+} as unknown as Board;
+
+function moment(worker: string, kind: 'open' | 'read'): Moment {
+  return { worker, kind, resource: 'account', accepted: true };
+}
+
+it('strikes a worker between its read and its write, and a frozen one at once', () => {
+  const stage = { kill: vi.fn(), freeze: vi.fn(), thaw: vi.fn(), killServer: vi.fn() };
+  const player = new Player({ ...stage, board: () => board });
+  expect(player.press('freeze worker-9')).toBeUndefined();
+  expect(player.begun.aborted).toBe(false);
+  player.press('freeze worker-1');
+  expect(player.begun.aborted).toBe(true);
+  for (const one of [moment('worker-3', 'read'), moment('worker-1', 'open')]) player.at(one);
+  expect(stage.freeze).not.toHaveBeenCalled();
+  player.at(moment('worker-1', 'read'));
+  player.at(moment('worker-1', 'read'));
+  expect(stage.freeze.mock.calls).toEqual([['worker-1']]);
+  player.press('thaw worker-2');
+  expect(stage.thaw.mock.calls).toEqual([['worker-2']]);
+  player.press('kill worker-2');
+  expect(stage.kill.mock.calls).toEqual([['worker-2']]);
+  player.press('kill lock-server-1');
+  expect(stage.killServer.mock.calls).toEqual([['lock-server-1']]);
+});

@@ -1,0 +1,277 @@
+import { describe, expect, it } from 'vitest';
+import type { Board } from '../../../../demo/board.ts';
+import type { DemoEvent } from '../../../../demo/events.ts';
+import { liveFrame } from '../../../../demo/live-frame.ts';
+import { lineOf, panelOf, type Played } from '../../../../demo/panel.ts';
+import type { Paint } from '../../../../src/cli-runtime/output/paint.ts';
+
+const plain: Paint = (_colour, text) => text;
+const SCREEN = { columns: 80, rows: 24 };
+
+const PAGE = `http://127.0.0.1:41893/?key=${'k'.repeat(43)}`;
+
+const calm: Board = {
+  elapsed: 18_400,
+  total: 60_000,
+  ttlSeconds: 3,
+  kubeconfig: '/any/leasehold-demo-a1B2c3/kubeconfig',
+  page: PAGE,
+  workers: [
+    { name: 'worker-1', pid: 15_745, state: 'running', turns: 5 },
+    { name: 'worker-6', pid: 15_880, state: 'starting', turns: 0 },
+    { name: 'worker-3', pid: 15_754, state: 'running', turns: 1 },
+    { name: 'worker-4', pid: 15_755, state: 'running', turns: 4 },
+    { name: 'worker-5', pid: 15_757, state: 'running', turns: 5 },
+  ],
+  lock: {
+    holder: 'worker-5',
+    state: 'running',
+    heldMs: 240,
+    fence: 12_845_056n,
+    queue: ['worker-4', 'worker-1'],
+  },
+  leader: { leader: 'worker-1', state: 'running', ledMs: 18_020, term: 1 },
+  account: { deposits: 20, token: 1n, medianHandoverMs: 8.44, staleRefused: 1, overlaps: 0 },
+  orders: {
+    turns: 2_840,
+    servers: [
+      { name: 'lock-server-1', state: 'running' },
+      { name: 'lock-server-2', state: 'running' },
+    ],
+  },
+  events: [
+    {
+      at: 0,
+      event: { type: 'server', url: 'https://127.0.0.1:1', kubeconfig: 'kubeconfig', page: PAGE },
+    },
+    {
+      at: 11_000,
+      event: { type: 'died', worker: 'worker-2', signal: 'SIGKILL', held: true, led: false },
+    },
+    {
+      at: 12_000,
+      event: { type: 'started', worker: 'worker-6', pid: 15_880, replaced: 'worker-2' },
+    },
+    {
+      at: 14_100,
+      event: { type: 'recovered', what: 'lock', from: 'worker-2', worker: 'worker-5', ms: 3_102 },
+    },
+    {
+      at: 14_100,
+      event: { type: 'holds', worker: 'worker-5', fence: 1n, queue: [], handover: undefined },
+    },
+    {
+      at: 15_800,
+      event: {
+        type: 'refused',
+        worker: 'worker-3',
+        what: 'account',
+        fence: 7_864_320n,
+        highest: 10_420_224n,
+      },
+    },
+  ],
+};
+
+const struck: Board = {
+  ...calm,
+  workers: calm.workers.map((worker) =>
+    worker.name === 'worker-5' ? { ...worker, state: 'frozen' } : worker,
+  ),
+  lock: { ...calm.lock, state: 'frozen', queue: [] },
+  leader: { leader: 'worker-2', state: 'dead', ledMs: 1_000, term: 1 },
+  orders: {
+    turns: 1,
+    servers: [
+      { name: 'lock-server-1', state: 'dead' },
+      { name: 'lock-server-2', state: 'running' },
+    ],
+  },
+};
+
+const nothing: Board = {
+  ...calm,
+  elapsed: 0,
+  workers: [],
+  lock: { holder: undefined, state: 'dead', heldMs: undefined, fence: undefined, queue: [] },
+  leader: undefined,
+  account: { deposits: 0, token: 0n, medianHandoverMs: undefined, staleRefused: 0, overlaps: 0 },
+  orders: { turns: 0, servers: [] },
+  events: [],
+};
+
+function frame(board: Board): string[] {
+  return liveFrame(board, SCREEN, plain);
+}
+
+/** What the frame shows otherwise than that of {@link calm}. */
+function news(board: Board): string {
+  const known = frame(calm);
+  return frame(board)
+    .filter((line) => !known.includes(line))
+    .join('\n');
+}
+
+describe('the live view', () => {
+  it('tells on one screen who holds, waits and leads, and what has happened', () => {
+    expect(frame(calm).join('\n')).toMatchInlineSnapshot(`
+      "leasehold demo  5 processes share a lock and elect a leader         0:18 of 1:00
+
+      lock      worker-5 holds it for 0.2 s, fence 12845056
+      next      worker-4, worker-1
+      leader    worker-1 leads for 18.0 s, term 1
+
+      worker-1  pid 15745    5 turns   leads  waits, number 2
+      worker-6  pid 15880    0 turns          starts
+      worker-3  pid 15754    1 turn           rests
+      worker-4  pid 15755    4 turns          waits, number 1
+      worker-5  pid 15757    5 turns          HOLDS THE LOCK
+
+      account   20 deposits, each by the holder alone: 0 overlaps
+                1 late write refused; a handover takes 8.4 ms (median)
+      orders    locked 2840 times through lock-server-1, lock-server-2
+
+      0:12.0  worker-6 starts, pid 15880, for worker-2
+      0:14.1  RECOVERED in 3.1 s: the lock of worker-2 goes to worker-5
+      0:15.8  REFUSED: the write of worker-3, its fence 7864320 is below 10420224
+
+      Play: http://127.0.0.1:41893/?key=kkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkk
+      ttl 3 s (usually 15 s). Ctrl-C ends. From another terminal in this directory:
+      kubectl --kubeconfig /any/leasehold-demo-a1B2c3/kubeconfig get leases -w
+      npx node src/cli/main.ts ls --kubeconfig /any/leasehold-demo-a1B2c3/kubeconfig"
+    `);
+  });
+
+  it('tells that a holder is frozen, and a leader dead', () => {
+    expect(news(struck)).toMatchInlineSnapshot(`
+      "lock      worker-5 is frozen and holds it until its ttl is over
+      next      nobody waits
+      leader    worker-2 is dead and leads until its ttl is over
+      worker-1  pid 15745    5 turns          rests
+      worker-4  pid 15755    4 turns          rests
+      worker-5  pid 15757    5 turns          FROZEN while it holds the lock
+      orders    locked 1 time through lock-server-1 KILLED, lock-server-2"
+    `);
+  });
+
+  it('has something to show before anything has happened', () => {
+    expect(news(nothing)).toMatchInlineSnapshot(`
+      "leasehold demo  5 processes share a lock and elect a leader         0:00 of 1:00
+      lock      nobody holds it
+      next      nobody waits
+      leader    nobody leads
+      account   0 deposits, each by the holder alone: 0 overlaps
+                0 late writes refused
+      orders    no lock server runs
+      Soon one of them is killed."
+    `);
+  });
+
+  it.each([
+    { columns: 80, rows: 24 },
+    { columns: 40, rows: 10 },
+    { columns: 200, rows: 60 },
+    { columns: 1, rows: 1 },
+  ])('fits into $columns x $rows', ({ columns, rows }) => {
+    const lines = liveFrame(struck, { columns, rows }, plain);
+    expect(lines.length).toBeLessThanOrEqual(rows);
+    expect(Math.max(...lines.map(({ length }) => length))).toBeLessThanOrEqual(columns);
+  });
+
+  it('keeps a long command whole over several rows', () => {
+    const kubeconfig = `/var/folders/${'x'.repeat(60)}/T/leasehold-demo-a1B2c3/kubeconfig`;
+    const lines = liveFrame({ ...calm, kubeconfig }, SCREEN, plain);
+    expect(lines).toHaveLength(24);
+    const copied = lines.join('\n').replaceAll('\\\n', '');
+    expect(copied).toContain(`kubectl --kubeconfig ${kubeconfig} get leases -w`);
+    expect(Math.max(...lines.map(({ length }) => length))).toBeLessThanOrEqual(SCREEN.columns);
+  });
+
+  it('paints what it is told to, and no more characters than fit', () => {
+    const marked = liveFrame(struck, SCREEN, (colour, text) => `<${colour}>${text}</>`);
+    expect(marked.join('\n')).toContain('<red>worker-5</> is frozen and holds it');
+    expect(marked.map((line) => line.replaceAll(/<[a-z/]+>/g, '').trimEnd())).toEqual(
+      liveFrame(struck, SCREEN, plain),
+    );
+  });
+});
+
+const playing: Board = {
+  ...calm,
+  workers: calm.workers.map((worker) =>
+    worker.name === 'worker-3' ? { ...worker, state: 'frozen' } : worker,
+  ),
+  orders: struck.orders,
+};
+
+const played: Played = {
+  chosen: new Map([['worker-1', 'freeze']]),
+  frozenWith: new Map([['worker-3', 1_114_112n]]),
+  happened: [],
+  latest: undefined,
+  isStoryOver: true,
+};
+
+function cards(): string[] {
+  return panelOf(playing, played).groups.flatMap((group) =>
+    group.cards.map(({ name, state, figure, text, buttons }) => {
+      const labels = buttons.map(({ label, isDisabled }) => (isDisabled ? `(${label})` : label));
+      return [name, state, figure, text, ...labels].filter((one) => one !== '').join(' | ');
+    }),
+  );
+}
+
+function hint(changes: Partial<Board>, more: Partial<Played> = {}): string {
+  return panelOf({ ...playing, ...changes }, { ...played, ...more }).hint;
+}
+
+describe('the page of the demo', () => {
+  it('tells of each worker what it does, and what can be done to it', () => {
+    expect(cards().join('\n')).toMatchInlineSnapshot(`
+      "worker-1 | waits | frozen at its next write | (Freeze) | (Kill)
+      worker-6 | starts | a new process | (Freeze) | (Kill)
+      worker-3 | frozen | old token 1,114,112 | Go on | Kill
+      worker-4 | waits | next in the queue | Freeze | Kill
+      worker-5 | has the lock | token 12,845,056 | Freeze | Kill
+      last accepted token | 1 | 20 deposits
+      lock-server-1 | killed | (Kill)
+      lock-server-2 | serves | Kill"
+    `);
+  });
+
+  it('tells what to do next, from the freeze to the late write', () => {
+    const workers = playing.workers.filter(({ state }) => state !== 'frozen');
+    const frozenHolder = { ...playing.lock, holder: 'worker-3', state: 'frozen' } as const;
+    const deadHolder = { ...playing.lock, holder: 'worker-9', state: 'dead' } as const;
+    const none = new Map<string, never>();
+    const refused: DemoEvent = {
+      ...{ type: 'refused', worker: 'worker-2', what: 'account', fence: 1n, highest: 2n },
+    };
+    const hints = [
+      hint({ workers }, { chosen: none, isStoryOver: false }),
+      hint({ workers }, { chosen: none }),
+      hint({ workers }),
+      hint({ lock: frozenHolder }),
+      hint({}),
+      hint({ workers }, { chosen: none, latest: refused }),
+      hint({ lock: deadHolder }),
+    ];
+    expect(hints.join('\n')).toMatchInlineSnapshot(`
+      "The demo kills and freezes workers by itself, until you press a button.
+      Freeze a worker, wait until another one has the lock, and let the frozen one go on.
+      worker-1 freezes at the worst moment: when it has the lock and is about to write.
+      worker-3 is frozen, just before it writes. The lock expires after about 3 s, and the next worker gets it.
+      worker-3 has lost the lock and does not know it. Let it go on: it still writes, with its old token.
+      The account has refused the late write of worker-2. It would have undone what others wrote meanwhile.
+      worker-9 was killed while it had the lock. The lock expires after about 3 s, and the next worker gets it."
+    `);
+  });
+
+  it('names both tokens when a late write was refused', () => {
+    const refused = { type: 'refused', worker: 'worker-2', fence: 1_114_112n } as const;
+    const line = lineOf({ ...refused, what: 'account', highest: 1_179_648n });
+    expect(line?.text).toMatchInlineSnapshot(
+      `"Late write of worker-2 with token 1,114,112 refused: the account has accepted token 1,179,648."`,
+    );
+  });
+});

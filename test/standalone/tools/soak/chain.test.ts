@@ -1,0 +1,24 @@
+import { expect, it } from 'vitest';
+import { sleep } from '../../virtual/world/helpers.ts';
+import { World } from '../../virtual/world/world.ts';
+import { isCollected } from '../../../../harness/util/collected.ts';
+
+it('lets go of what has ended in a chain of works of which each begins the next', async () => {
+  const world = new World();
+  const a = world.process('a');
+  const semaphore = a.locks.semaphore('x', 2);
+  const holds: WeakRef<object>[] = [];
+  const next = (): Promise<void> =>
+    semaphore.run(async (held) => {
+      if (holds.push(new WeakRef(held)) > 5) return;
+      expect(held.releaseRequested.aborted).toBe(false);
+      await sleep(world, 1_000);
+      // Begun inside of the work, and not awaited there.
+      next().catch(() => undefined);
+    });
+  next().catch(() => undefined);
+  await world.time.runUntil(() => holds.length === 5, 10_000);
+  const [first] = holds;
+  expect(first && (await isCollected(first))).toBe(true);
+  await world.time.settled(a.close());
+});

@@ -1,0 +1,73 @@
+import { readFileSync } from 'node:fs';
+import { hostname } from 'node:os';
+import { describe, expect, it } from 'vitest';
+import { identityOf, podClaims } from '../../../src/client/identity.ts';
+import { systemClock } from '../../../src/kube/system-clock.ts';
+import { VERSION } from '../../../src/client/version.ts';
+import { pause } from '../../../src/util/clock.ts';
+import { connect } from '../../../src/index.ts';
+
+function bearer(claims: object): string {
+  const part = (value: object): string => Buffer.from(JSON.stringify(value)).toString('base64url');
+  return `Bearer ${part({ alg: 'RS256' })}.${part(claims)}.signature`;
+}
+
+describe('identity', () => {
+  const elsewhere = { access: { server: 'https://elsewhere:6443' }, namespace: 'billing' };
+
+  it.each([
+    ['https://[fd00::1]', 'is an owner', true],
+    ['https://kubernetes.default.svc', 'is an owner', true],
+    ['https://10.0.0.1', 'is none, as another cluster does not know it', false],
+  ])('is overridden by the environment, whose Pod at %s %s', (server, _, isOwner) => {
+    const pod = { POD_NAME: 'p', POD_UID: 'u', POD_NAMESPACE: 'billing' };
+    const env = { ...pod, KUBERNETES_SERVICE_HOST: 'fd00::1', KUBERNETES_SERVICE_PORT: '443' };
+    const identity = identityOf(env, undefined, { ...elsewhere, access: { server } }, undefined);
+    expect(identity).toEqual({
+      name: 'p',
+      owner: isOwner ? { apiVersion: 'v1', kind: 'Pod', name: 'p', uid: 'u' } : undefined,
+    });
+  });
+
+  it('tells the processes of a machine apart, and is the name of the Pod that a container has as host', () => {
+    const nameIn = (env: NodeJS.ProcessEnv) =>
+      identityOf(env, undefined, elsewhere, undefined).name;
+    expect(nameIn({})).toBe(`${hostname()}-${String(process.pid)}`);
+    expect(nameIn({ KUBERNETES_SERVICE_HOST: 'fd00::1' })).toBe(hostname());
+  });
+
+  it.each([undefined, 'Bearer opaque', 'Basic eA==', 'Bearer a.b.c', bearer({ sub: 'me' })])(
+    'is none in %s',
+    (authorization) => {
+      expect(podClaims(authorization)).toBeUndefined();
+    },
+  );
+});
+
+it('systemClock calls nobody before the time by its own clock, as who looks at it then may wait for ever', async () => {
+  const clock = systemClock();
+  for (let round = 0; round < 50; round += 1) {
+    const from = clock.now();
+    await pause(clock, 2.9);
+    expect(clock.now() - from).toBeGreaterThanOrEqual(2.9);
+  }
+});
+
+describe('connect', () => {
+  it.each([
+    [{ ttl: '1s' }, 'INVALID_ARGUMENT'],
+    [{ ttl: 2_500 }, 'INVALID_ARGUMENT'],
+    [{ ttl: 'soon' }, 'INVALID_ARGUMENT'],
+    [{ restAfter: 60 }, 'INVALID_ARGUMENT'],
+    [{ namespace: 'Not_A_Namespace' }, 'INVALID_ARGUMENT'],
+    [{ identity: '' }, 'INVALID_ARGUMENT'],
+    [{ kubeconfig: '/nonexistent/kubeconfig' }, 'CONFIGURATION'],
+  ])('refuses %o before any request', async (options, code) => {
+    await expect(connect(options)).rejects.toMatchObject({ name: 'LeaseholdError', code });
+  });
+
+  it('tells its version as package.json does', () => {
+    const { version } = JSON.parse(readFileSync('package.json', 'utf8')) as { version: string };
+    expect(VERSION).toBe(version);
+  });
+});

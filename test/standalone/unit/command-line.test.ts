@@ -1,0 +1,186 @@
+import { execFileSync } from 'node:child_process';
+import { globSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Command } from 'commander';
+import ts from 'typescript';
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { COMMANDS } from '../../../src/cli/commands.ts';
+import { addClusterOptions, type ClusterFlags } from '../../../src/cli-runtime/connection-options.ts';
+import { openCluster } from '../../../src/cli-runtime/open-cluster.ts';
+import {
+  cmd,
+  helmCmd,
+  setInvocation,
+  withConnectionFlags,
+} from '../../../src/cli-runtime/output/command-line.ts';
+import { wrapped } from '../../../src/cli-runtime/output/wrapped.ts';
+import { foreignLease } from '../../../src/protocol/foreign-lease.ts';
+import { lease } from './leases.ts';
+import { filesForTest } from './local-server.ts';
+
+const ROOT = join(import.meta.dirname, '../../..');
+
+afterEach(() => setInvocation({ program: 'leasehold', connection: {} }));
+
+/** The words that a shell makes of the line. */
+function shellWords(line: string): string[] {
+  return execFileSync('sh', ['-c', `printf '%s\\0' ${line}`], { encoding: 'utf8' })
+    .split('\0')
+    .slice(0, -1);
+}
+
+function kubeconfig(): string {
+  const context = { cluster: 'main', user: 'admin' };
+  const config = {
+    clusters: [{ name: 'main', cluster: { server: 'https://127.0.0.1:1' } }],
+    users: [{ name: 'admin', user: { token: 'secret-token' } }],
+    contexts: ['staging', "it's $prod"].map((name) => ({ name, context })),
+    'current-context': 'staging',
+  };
+  return filesForTest().write('my config', JSON.stringify(config));
+}
+
+async function open(flags: ClusterFlags): Promise<void> {
+  (await openCluster(flags)).transport.close();
+}
+
+describe('a suggested command', () => {
+  it('carries every connection flag, quoted for a shell, and no credentials', async () => {
+    const given = [
+      ...['--kubeconfig', kubeconfig(), '--context', "it's $prod", '--cluster', 'main'],
+      ...['--user', 'admin', '--request-timeout', '5s', '--as', 'josé `id`'],
+      ...['--as-group', 'system:masters', '--as-group', 'on call', '--as-uid', '7'],
+    ];
+    const command = addClusterOptions(new Command()).parse(given, { from: 'user' });
+    const others = command.options
+      .map(({ long = '' }) => long)
+      .filter((one) => !given.includes(one));
+    expect(others, 'a new connection flag must be added to command-line.ts').toEqual([
+      '--namespace',
+    ]);
+    await open(command.opts());
+    const name = "a; rm -rf '$HOME'";
+    expect(shellWords(cmd`leasehold pause ${name}`)).toEqual([
+      'leasehold',
+      'pause',
+      name,
+      ...given,
+    ]);
+    expect(shellWords(cmd`kubectl get pods`)).toEqual(['kubectl', 'get', 'pods', ...given]);
+  });
+
+  it('names the current context and the file of KUBECONFIG, although no flag did', async () => {
+    const file = kubeconfig();
+    onTestFinished(() => void vi.unstubAllEnvs());
+    vi.stubEnv('KUBERNETES_SERVICE_HOST', undefined);
+    vi.stubEnv('KUBECONFIG', file);
+    await open({});
+    expect(cmd`leasehold ls`).toBe(`leasehold ls --kubeconfig '${file}' --context staging`);
+    vi.stubEnv('KUBECONFIG', `${file}:${file}.other`);
+    await open({});
+    expect(cmd`leasehold ls`).toBe('leasehold ls --context staging');
+  });
+
+  it('has its flags where kubectl reads them, and impersonates only once', () => {
+    setInvocation({ program: 'kubectl leasehold', connection: { context: 'prod', as: 'anna' } });
+    expect(cmd`kubectl exec ${'web -- 1'} -- leasehold ${['ls', '-A']}`).toBe(
+      "kubectl exec 'web -- 1' --context prod --as anna -- leasehold ls -A",
+    );
+    expect(cmd`kubectl auth can-i get leases --as ${'bob'}`).toBe(
+      'kubectl auth can-i get leases --as bob --context prod',
+    );
+    expect(cmd`leasehold revoke a ${[]} -n b`).toBe(
+      'kubectl leasehold revoke a -n b --context prod --as anna',
+    );
+  });
+
+  it("uses Helm's own flags, and is left out if Helm cannot select the same cluster", () => {
+    setInvocation({ connection: { context: 'prod', as: 'anna', requestTimeout: '5s' } });
+    expect(helmCmd`helm list`).toBe('helm list --kube-context prod --kube-as-user anna');
+    setInvocation({ connection: { context: 'prod', cluster: 'other' } });
+    expect(helmCmd`helm list`).toBeUndefined();
+  });
+
+  it('gets the flags in an error of the library, once', () => {
+    setInvocation({ connection: { context: 'prod' } });
+    const message = withConnectionFlags(foreignLease(lease('mailer'), 'lock').message);
+    expect(message).toMatch(/: leasehold describe mailer -n ns --context prod$/);
+    expect(withConnectionFlags(message)).toBe(message);
+  });
+
+  it('is never split across lines', () => {
+    setInvocation({ connection: { context: 'prod eu' } });
+    const [first, second] = [cmd`leasehold describe ${"a; b's"}`, cmd`kubectl delete pod web-1`];
+    expect(wrapped(`-> ${first}; if it still hangs after that: ${second}`, 20)).toEqual([
+      ...['->', `${first};`],
+      ...['if it still hangs', 'after that:', second],
+    ]);
+  });
+});
+
+describe('the sources', () => {
+  const PROGRAMS = 'src/{admin,cli,cli-runtime,dashboard,sidecar,supervisor}/**';
+  const program = new Command();
+  for (const add of COMMANDS) add(program);
+  const names = program.commands
+    .filter(({ options }) => options.some(({ long }) => long === '--context'))
+    .map((one) => one.name())
+    .join('|');
+  const COMMAND = new RegExp(String.raw`\b(?:leasehold (?:${names}|\$)|(?:kubectl|helm) [a-z$])`);
+  /** Names a command without arguments, to say who did something or where to read on. */
+  const MENTION =
+    /(?:\bby|\bsee) '?leasehold [a-z]+(?: --force| --help)?(?:$|[',:;])|\bby leasehold \$/g;
+  /** Not suggestions for the cluster of this process. */
+  const EXCEPTIONS = [
+    'leasehold $ on Node',
+    "#   leasehold exec demo -- sh -c 'kubectl get leases; sleep 30'",
+    'description.ts leasehold resign --force',
+    "ask 'leasehold operator --leader-label' to",
+  ];
+
+  /** The string literals of a file that are not built by `cmd` or `helmCmd`, with `$` for each placeholder. */
+  function plainTexts(file: string): string[] {
+    const code = readFileSync(join(ROOT, file), 'utf8');
+    if (!/leasehold |kubectl |helm /.test(code)) return [];
+    const texts: string[] = [];
+    const visit = (node: ts.Node): void => {
+      if (ts.isTaggedTemplateExpression(node) && /^(cmd|helmCmd)$/.test(node.tag.getText())) return;
+      // Manuals do not refer to a cluster.
+      if (ts.isVariableDeclaration(node) && /^[A-Z_]*MANUAL$/.test(node.name.getText())) return;
+      if (ts.isStringLiteralLike(node) || ts.isJsxText(node)) texts.push(node.text);
+      if (ts.isTemplateExpression(node)) {
+        texts.push(
+          [node.head, ...node.templateSpans.map((one) => one.literal)]
+            .map((one) => one.text)
+            .join('$'),
+        );
+      }
+      ts.forEachChild(node, visit);
+    };
+    visit(ts.createSourceFile(file, code, ts.ScriptTarget.Latest, true));
+    return texts;
+  }
+
+  const textsIn = (pattern: string, exclude: string[] = []): string[] =>
+    globSync(pattern, { cwd: ROOT, exclude }).flatMap((file) =>
+      plainTexts(file).map((text) => `${file} ${text}`),
+    );
+
+  it('of the CLI and the page build every command with cmd or helmCmd', () => {
+    const offending = textsIn(`${PROGRAMS}/*.{ts,tsx}`)
+      .filter((text) => COMMAND.test(text.replace(MENTION, '')))
+      .filter((text) => !EXCEPTIONS.some((one) => text.includes(one)));
+    expect(offending).toEqual([]);
+  });
+
+  it('of the library suggest a command only where withConnectionFlags finds it', () => {
+    setInvocation({ connection: { context: 'prod' } });
+    const suggestions = textsIn('src/**/*.ts', [PROGRAMS]).filter((text) =>
+      /: (?:leasehold|kubectl|helm) [a-z]+ [^;]*\$/.test(text),
+    );
+    expect(suggestions.length).toBeGreaterThan(0);
+    for (const text of suggestions) {
+      expect(withConnectionFlags(text.replaceAll('$', 'x'))).toMatch(/ --context prod$/);
+    }
+  });
+});

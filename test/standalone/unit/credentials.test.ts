@@ -1,0 +1,123 @@
+import { setImmediate } from 'node:timers/promises';
+import { describe, expect, it } from 'vitest';
+import { givenCredentials, type Given } from '../../../src/kube/config/credentials.ts';
+import type { Clock } from '../../../src/util/clock.ts';
+
+let now = 0;
+const clock: Clock = { now: () => now, wall: () => now, schedule: () => () => undefined };
+
+function given(authorization: string, expiresAt?: number): Given {
+  return { authorization, certificate: {}, expiresAt };
+}
+
+/** Gives `first` at once; each question after it waits for its answer. */
+async function questions(first: Given, interactive = false) {
+  const answers: ((answer: Given) => void)[] = [];
+  let isFirst = true;
+  const obtain = (): Promise<Given> => {
+    if (!isFirst) return new Promise((resolve) => answers.push(resolve));
+    isFirst = false;
+    return Promise.resolve(first);
+  };
+  const credentials = givenCredentials({ obtain, interactive }, clock);
+  await credentials.authorization(false);
+  return { credentials, answers };
+}
+
+describe('credentials that a program gives', () => {
+  it('leave it alone when it hangs, and start others beside it, ever more rarely', async () => {
+    const { credentials, answers } = await questions(given('one'));
+    const refusedAfter = async (seconds: number): Promise<string | undefined> => {
+      now += seconds * 1_000;
+      return credentials.authorization(true);
+    };
+    const first = refusedAfter(20);
+    void refusedAfter(20);
+    void refusedAfter(20);
+    expect(answers).toHaveLength(2);
+    answers[0]?.(given('late'));
+    expect(await first).toBe('late');
+    // The other one still runs.
+    void refusedAfter(0);
+    expect(answers).toHaveLength(2);
+    for (let count = 0; count < 10; count += 1) void refusedAfter(31);
+    expect(answers).toHaveLength(6);
+    expect(await credentials.authorization(false)).toBe('late');
+    const last = refusedAfter(0);
+    answers[5]?.(given('new'));
+    expect(await last).toBe('new');
+  });
+
+  it('wait for the person that an interactive one asks', async () => {
+    const { credentials, answers } = await questions(given('one'), true);
+    void credentials.authorization(true);
+    now += 3_600_000;
+    const later = credentials.authorization(true);
+    expect(answers).toHaveLength(1);
+    answers[0]?.(given('typed'));
+    expect(await later).toBe('typed');
+  });
+});
+
+describe('the backoff of a credential plugin', () => {
+  /** A plugin whose first credentials are rejected, with a client that retries every 250 ms. */
+  async function rejected(result: () => Promise<Given>) {
+    const runs: number[] = [];
+    const obtain = (refused: boolean): Promise<Given> => {
+      if (!refused) return Promise.resolve(given('first'));
+      runs.push(now);
+      return result();
+    };
+    const credentials = givenCredentials({ obtain, interactive: false }, clock);
+    await credentials.authorization(false);
+    /** Returns the seconds after which the plugin ran. */
+    const retryFor = async (seconds: number): Promise<number[]> => {
+      const start = now;
+      for (; now < start + seconds * 1_000; now += 250) {
+        Promise.resolve(credentials.authorization(true)).catch(() => undefined);
+        await setImmediate();
+      }
+      return runs.splice(0).map((at) => (at - start) / 1_000);
+    };
+    return { credentials, retryFor };
+  }
+  const fail = (): Promise<Given> => Promise.reject(new Error('the login has expired'));
+
+  it.each([
+    ['fails', fail],
+    ['returns rejected credentials', () => Promise.resolve(given('same'))],
+  ])('doubles from one second to five minutes while the plugin %s', async (_, result) => {
+    const { retryFor } = await rejected(result);
+    expect(await retryFor(1_200)).toEqual([0, 1, 3, 7, 15, 31, 63, 127, 255, 511, 811, 1_111]);
+  });
+
+  it('reports the last failure until the plugin runs again', async () => {
+    let result = fail;
+    const { credentials, retryFor } = await rejected(() => result());
+    await retryFor(10);
+    result = () => Promise.resolve(given('new'));
+    await expect(credentials.authorization(true)).rejects.toThrow('the login has expired');
+    now += 5_000;
+    expect(await credentials.authorization(true)).toBe('new');
+  });
+
+  it('starts at one second again after the API server has accepted a request', async () => {
+    const { credentials, retryFor } = await rejected(fail);
+    await retryFor(600);
+    credentials.onAccepted?.();
+    expect(await retryFor(5)).toEqual([0, 1, 3]);
+  });
+
+  it('also applies to a plugin that waits minutes for a browser before it fails', async () => {
+    const waiting: { until: number; reject: (error: Error) => void }[] = [];
+    const { retryFor } = await rejected(
+      () => new Promise((_, reject) => waiting.push({ until: now + 180_000, reject })),
+    );
+    const runsPerMinute: number[] = [];
+    for (let minute = 0; minute < 60; minute += 1) {
+      runsPerMinute.push((await retryFor(60)).length);
+      for (const run of waiting) if (run.until <= now) run.reject(new Error('no login'));
+    }
+    expect(runsPerMinute.slice(30).reduce((sum, runs) => sum + runs)).toBeLessThanOrEqual(6);
+  });
+});

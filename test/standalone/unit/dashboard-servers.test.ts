@@ -1,0 +1,158 @@
+import { describe, expect, it } from 'vitest';
+import { LockServers } from '../../../src/dashboard/server/inside-servers.ts';
+import { keyOf, type ServicePods } from '../../../src/dashboard/shared/messages.ts';
+import { rowsOf } from '../../../src/dashboard/server/rows.ts';
+import { servedSubject } from '../../../src/dashboard/server/subjects.ts';
+import { NOTHING_KNOWN, podsIn, type Pod } from '../../../src/dashboard/server/look-around.ts';
+import { troublesIn } from '../../../src/dashboard/server/troubles.ts';
+import type { Lease } from '../../../src/protocol/lease.ts';
+import { leaseName } from '../../../src/protocol/lease-name.ts';
+import { LeaseholdError } from '../../../src/index.ts';
+import type { Question } from '../../../src/lock-server/server/messages.ts';
+import { membersOf, serviceNames } from '../../../src/lock-server/server/service-names.ts';
+import { Host } from '../../../src/testing/virtual/host.ts';
+import { VirtualTime } from '../../../src/testing/virtual/time.ts';
+import { AT, entry, lease, lock, look, session as sessionLease } from './leases.ts';
+
+/** The Leases of a lock server, one process of which has all parts. */
+function serving(name: string): Lease[] {
+  const session = `${name}-0-0a`;
+  const { service, shards } = serviceNames(name);
+  const parts = Array.from({ length: 16 }, (_, number) => `${shards}.shard-${String(number)}`);
+  return [
+    sessionLease(session),
+    lease(service, {
+      labels: { 'leasehold.dev/role': 'server' },
+      annotations: { 'leasehold.dev/name': name },
+    }),
+    ...[membersOf(name), ...parts].map((one) =>
+      lock(leaseName(one).lease, { 'holder/0a-1': entry(session, { mode: 'shared' }) }),
+    ),
+  ];
+}
+
+describe('the Pods of a lock server', () => {
+  const pod = (name: string, status: NonNullable<Pod['status']>): Pod => ({
+    metadata: { name },
+    status,
+  });
+
+  it('tell how many are expected, why the last one ended, and why one does not start', () => {
+    const killed = { reason: 'OOMKilled', exitCode: 137, finishedAt: '2026-01-01T12:00:00Z' };
+    const earlier = { reason: 'Error', exitCode: 1, finishedAt: '2026-01-01T11:00:00Z' };
+    const pods = [
+      pod('orders-a', { containerStatuses: [{ lastState: { terminated: earlier } }] }),
+      pod('orders-b', { containerStatuses: [{ lastState: { terminated: killed } }] }),
+      pod('orders-c', {
+        conditions: [{ type: 'PodScheduled', status: 'False', message: 'Insufficient memory.' }],
+      }),
+    ];
+    expect(podsIn([{ spec: { replicas: 3 } }], pods)).toEqual({
+      expected: 3,
+      ended: {
+        pod: 'orders-b',
+        why: 'OOMKilled, exit code 137',
+        at: Date.parse(killed.finishedAt),
+      },
+      stuck: { pod: 'orders-c', why: 'Insufficient memory' },
+    });
+  });
+
+  it('tell nothing if they cannot be read, or start as they should', () => {
+    const waiting = { reason: 'ContainerCreating' };
+    const starting = pod('orders-a', { containerStatuses: [{ state: { waiting } }] });
+    expect(podsIn([], [starting])).toEqual({ expected: null, ended: null, stuck: null });
+  });
+
+  it('are in its row, and in what needs attention', () => {
+    const snapshot = look(...serving('orders'));
+    const key = keyOf({ kind: 'server', namespace: 'ns', lease: 'orders.server' });
+    const stuck = { pod: 'orders-c', why: 'ImagePullBackOff' };
+    const pods = new Map<string, ServicePods>([[key, { expected: 3, ended: null, stuck }]]);
+    const rowOf = (known?: typeof pods) =>
+      rowsOf(snapshot, known).find(({ kind }) => kind === 'server');
+    expect(rowOf()).toMatchObject({ who: '1 server', state: 'one server' });
+    expect(rowOf(pods)).toMatchObject({ who: '1 of 3 servers', state: 'one server' });
+    const known = { ...NOTHING_KNOWN, pods };
+    expect(troublesIn(snapshot, known)).toMatchObject([
+      {
+        sentence:
+          '1 of 3 servers runs. If it ends, locks wait for the next one. Pod orders-c does not start: ImagePullBackOff.',
+      },
+    ]);
+  });
+});
+
+describe('a lock of a lock server', () => {
+  const held = { session: 'ship-0-0b', id: 7, mode: 'exclusive', weight: 1, of: 1 };
+  const told = {
+    lock: 'order-17',
+    holders: [{ ...held, data: null, fence: '5', asked: null, since: AT - 60_000 }],
+    ...{ holding: 1, weight: 1, queue: [], waiting: 250 },
+  };
+
+  /** Lock servers of which only `orders` answers, in virtual time. */
+  function world() {
+    const asked: Question[] = [];
+    const time = new VirtualTime();
+    const state = { open: 0, ended: 0 };
+    const server = (name: string) => ({
+      reach: () => Promise.resolve({ servers: [], partitions: [3] }),
+      query(question: Question) {
+        asked.push(question);
+        if (name !== 'orders') {
+          return Promise.reject(new LeaseholdError('SERVER_UNREACHABLE', `${name} is away`));
+        }
+        return Promise.resolve({ lock: question.name === 'order-17' ? told : null });
+      },
+    });
+    const connect = () => {
+      state.open += 1;
+      return Promise.resolve({ server, close: () => Promise.resolve(void (state.ended += 1)) });
+    };
+    const servers = new LockServers(
+      { clock: new Host(time) } as never,
+      () => look(...serving('orders'), ...serving('users')),
+      connect as never,
+    );
+    return { servers, asked, state, time };
+  }
+
+  it('is found by its name, also if another server does not answer', async () => {
+    const { rows, problems } = await world().servers.find(['order-17', 'timeout']);
+    expect(rows).toMatchObject([
+      { kind: 'served', name: 'order-17', lease: 'orders/order-17', waiting: 250 },
+    ]);
+    expect(problems).toEqual(['users is away']);
+  });
+
+  it('has a page with its holder', async () => {
+    const { servers } = world();
+    const page = (name: string, server = 'orders') =>
+      servers.page(servedSubject('ns', server, name));
+    expect(await page('order-17')).toMatchObject({
+      view: { holders: [{ session: 'ship-0-0b', fence: '5' }], waiting: 250, server: 'orders' },
+    });
+    expect(await page('order-18')).toEqual({ served: {} });
+    expect(await page('order-17', 'users')).toMatchObject({ served: { problem: 'users is away' } });
+    expect(await page('order-17', 'none')).toMatchObject({
+      served: { problem: 'no server of none runs' },
+    });
+  });
+
+  it('is asked for once a second, however many look, by connections that end when nobody does', async () => {
+    const { servers, asked, state, time } = world();
+    const look = () => servers.page(servedSubject('ns', 'orders', 'order-17'));
+    await Promise.all([look(), look()]);
+    await look();
+    expect(asked).toHaveLength(1);
+    await time.advance(1_000);
+    await look();
+    expect(asked).toHaveLength(2);
+    await time.advance(59_000);
+    expect(state).toMatchObject({ open: 1, ended: 0 });
+    await time.advance(1_000);
+    await servers.close();
+    expect(state).toMatchObject({ open: 1, ended: 1 });
+  });
+});

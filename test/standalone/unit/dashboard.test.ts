@@ -1,0 +1,457 @@
+import { describe, expect, it } from 'vitest';
+import { hashOf, routeOf } from '../../../src/dashboard/web/route.ts';
+import {
+  changed,
+  inPlace,
+  matcherOf,
+  slowest,
+  steady,
+  visible,
+} from '../../../src/dashboard/web/shown-rows.ts';
+import { placed } from '../../../src/dashboard/web/times.ts';
+import { keyOf, type News, type Row, type Span } from '../../../src/dashboard/shared/messages.ts';
+import { actionOn, deletePod } from '../../../src/dashboard/server/actions.ts';
+import { outlookOf } from '../../../src/dashboard/server/outlook.ts';
+import { pageOf } from '../../../src/dashboard/server/page.ts';
+import { Picture } from '../../../src/dashboard/server/picture.ts';
+import { rowsOf } from '../../../src/dashboard/server/rows.ts';
+import { servedSubject, subjectIn } from '../../../src/dashboard/server/subjects.ts';
+import { damageIn, NOTHING_KNOWN } from '../../../src/dashboard/server/look-around.ts';
+import { History, spansOf } from '../../../src/dashboard/server/timeline.ts';
+import { troublesIn } from '../../../src/dashboard/server/troubles.ts';
+import type { Transport } from '../../../src/kube/transport/transport.ts';
+import type { Lease } from '../../../src/protocol/lease.ts';
+import { ChangeTracker } from '../../../src/inspect/changes.ts';
+import { factsOf, type Facts } from '../../../src/inspect/facts.ts';
+import { Snapshot } from '../../../src/inspect/snapshot.ts';
+import type { Change } from '../../../src/inspect/views.ts';
+import {
+  AT as NOW,
+  ago,
+  entry,
+  lease,
+  lock as lockLease,
+  session as sessionLease,
+} from './leases.ts';
+
+const MINUTE = 60;
+
+/** The session of a Pod, which has renewed it a second ago. */
+function session(pod: string, secondsAgo = 1): Lease {
+  const ownerReferences = [{ apiVersion: 'v1', kind: 'Pod', name: pod, uid: pod }];
+  return sessionLease(`${pod}-0a`, secondsAgo, { ownerReferences });
+}
+
+/** Pods, and for how many seconds each has held the lock or waited for it. */
+function lock(name: string, holder: [string, number], ...queue: [string, number][]): Lease {
+  const entryOf = ([pod, seconds]: [string, number], more = {}) =>
+    entry(`${pod}-0a`, { since: ago(seconds), ...more });
+  const waiting = queue.map((one, index) => [
+    `queue/0a-${String(index + 2)}`,
+    entryOf(one, { seen: index + 1 }),
+  ]);
+  return lockLease(name, {
+    'holder/0a-1': entryOf(holder),
+    ...(Object.fromEntries(waiting) as Record<string, string>),
+  });
+}
+
+function snapshotOf(leases: readonly Lease[], at = NOW): Snapshot {
+  return new Snapshot(leases.map(factsOf), at);
+}
+
+function troubles(...leases: readonly Lease[]) {
+  return troublesIn(snapshotOf(leases), NOTHING_KNOWN);
+}
+
+function look(picture: Picture, at: number, ...leases: readonly Lease[]) {
+  const snapshot = snapshotOf(leases, at);
+  picture.draw(snapshot);
+  picture.check(snapshot, NOTHING_KNOWN);
+  return { rows: picture.rows, troubles: picture.troubles };
+}
+
+describe('what needs attention', () => {
+  const held = (minutes: number) =>
+    troubles(
+      ...[session('a'), session('b'), session('c')],
+      lock('invoices', ['a', minutes * MINUTE], ['b', minutes * MINUTE], ['c', 10]),
+    );
+
+  it('is a lock that a living process keeps from others: after a minute, and more after five', () => {
+    expect(held(0.9)).toEqual([]);
+    expect(held(2)).toMatchObject([{ tone: 'warn', state: 'held long' }]);
+    expect(held(12)).toMatchObject([
+      {
+        tone: 'bad',
+        name: 'invoices',
+        since: NOW - 12 * MINUTE * 1_000,
+        sentence: 'Held by Pod a, which is alive. 2 wait.',
+        affected: 'Waiting: b, c',
+        action: { repair: 'delete-pod', target: 'a' },
+      },
+    ]);
+  });
+
+  it('is a paused job, with the runs that it has skipped', () => {
+    const annotations = {
+      'schedule.leasehold.dev/plan': '{"v":1,"cron":"0 * * * *","atMostMs":60000,"atLeastMs":0}',
+      'schedule.leasehold.dev/paused': JSON.stringify({
+        ...{ since: ago(6 * 60 * MINUTE), by: 'anna', reason: 'migration' },
+      }),
+    };
+    const labels = { 'leasehold.dev/role': 'state' };
+    const job = lease('nightly', { labels, annotations, creationTimestamp: ago(90_000) });
+    expect(troubles(job)).toMatchObject([
+      {
+        ...{ tone: 'warn', state: 'paused', affected: '6 runs skipped' },
+        sentence: 'Paused by anna: ‘migration’.',
+        action: { repair: 'resume', target: 'nightly' },
+      },
+    ]);
+  });
+
+  it('is a deadlock, with all of its Pods to choose from: who has waited for the shortest time first', () => {
+    const found = troubles(
+      ...[session('orders'), session('stock')],
+      lock('x', ['orders', 400], ['stock', 300]),
+      lock('y', ['stock', 400], ['orders', 200]),
+    );
+    expect(found).toMatchObject([
+      {
+        ...{ state: 'deadlock', tone: 'bad' },
+        locks: expect.arrayContaining([
+          { kind: 'lock', namespace: 'ns', name: 'x', lease: 'x' },
+          { kind: 'lock', namespace: 'ns', name: 'y', lease: 'y' },
+        ]) as unknown,
+        sentence: expect.stringMatching(/^(orders and stock|stock and orders) wait for/) as string,
+        since: NOW - 200_000,
+        action: {
+          ...{ repair: 'delete-pod', target: 'orders', lock: 'x', waitsFor: 'y' },
+          choices: [
+            { target: 'orders', lock: 'x', waitsFor: 'y', since: NOW - 200_000 },
+            { target: 'stock', lock: 'y', waitsFor: 'x', since: NOW - 300_000 },
+          ],
+        },
+      },
+    ]);
+    expect(JSON.stringify(found)).not.toMatch(/restart/i);
+  });
+
+  it('is a leader that was replaced as it did not renew, for ten minutes', () => {
+    const election = (seconds: number): Lease => {
+      const last = { v: 1, term: 3, leader: 'ingest-0', ended: ago(seconds), reason: 'silent' };
+      const annotations = { 'leasehold.dev/last-term': JSON.stringify(last) };
+      const times = { acquireTime: ago(seconds), renewTime: ago(1), leaseDurationSeconds: 15 };
+      const spec = { holderIdentity: 'ingest-2', leaseTransitions: 4, ...times };
+      return lease('ingest', { annotations }, spec);
+    };
+    expect(troubles(election(300))).toMatchObject([
+      { tone: 'warn', sentence: 'ingest-2 leads. ingest-0 stopped renewing.' },
+    ]);
+    expect(troubles(election(700))).toEqual([]);
+  });
+
+  it('is a lock that somebody has edited, with who it was', () => {
+    const fieldsV1 = { 'f:metadata': { 'f:annotations': { 'f:holder.leasehold.dev/0a-1': {} } } };
+    const edited = lockLease('rebuild', { 'holder/0a-1': 'sesion=a' });
+    edited.metadata.managedFields = [{ manager: 'kubectl-edit', time: ago(540), fieldsV1 }];
+    const damage = damageIn(edited);
+    const at = NOW - 540_000;
+    expect(damage).toEqual([{ attempt: '0a-1', text: 'sesion=a', by: 'kubectl-edit', at }]);
+    const known = { ...NOTHING_KNOWN, damage: new Map([['lock/ns/rebuild', damage]]) };
+    expect(troublesIn(snapshotOf([edited]), known)).toMatchObject([
+      {
+        ...{ tone: 'bad', state: 'blocked', since: at },
+        sentence: 'Its entry was edited by kubectl-edit and cannot be read. Nobody gets the lock.',
+        action: { repair: 'take', target: 'rebuild', attempt: '0a-1' },
+      },
+    ]);
+  });
+
+  it('stays for a minute when it is mended, with who has the lock now', () => {
+    const picture = new Picture();
+    const troublesAt = (at: number, ...leases: Lease[]) =>
+      look(picture, at, session('a'), session('b'), ...leases).troubles;
+    const stuck = lock('x', ['a', 700], ['b', 600]);
+    expect(troublesAt(NOW, stuck)).toMatchObject([{ state: 'held long' }]);
+    const mended = { state: 'mended', tone: 'good', sentence: 'b has it.' };
+    expect(troublesAt(NOW + 1_000, lock('x', ['b', 0]))).toMatchObject([mended]);
+    expect(troublesAt(NOW + 10_000, lock('x', ['b', 0]))).toMatchObject([mended]);
+    const free = { ...mended, since: NOW + 1_000, sentence: 'It is free.' };
+    expect(troublesAt(NOW + 20_000)).toMatchObject([free]);
+    expect(troublesAt(NOW + 70_000, session('a', -70), session('b', -70))).toEqual([]);
+  });
+});
+
+it('a lock that was released stays in the list for a minute, and in searches', () => {
+  const picture = new Picture();
+  const draw = (at: number, ...leases: Lease[]) => picture.draw(snapshotOf(leases, at)).rows;
+  expect(draw(NOW, lock('x', ['a', 10]))).toMatchObject([{ name: 'x' }]);
+  const released = { name: 'x', state: 'released', who: '', since: NOW + 1_000 };
+  expect(draw(NOW + 1_000)).toEqual([expect.objectContaining(released)]);
+  expect(draw(NOW + 50_000)).toEqual([]);
+  expect(draw(NOW + 70_000)).toMatchObject([{ ...released, isPast: true }]);
+  expect(picture.rows).toHaveLength(1);
+  const [again] = draw(NOW + 80_000, lock('x', ['a', 0]));
+  expect(again).not.toHaveProperty('isPast');
+});
+
+it('the row of a lock is made again only if it may look different', () => {
+  const known = new WeakMap<Facts, Row>();
+  const held = factsOf(lock('x', ['a', 10], ['b', 5]));
+  const [a, b] = [factsOf(session('a')), factsOf(session('b'))];
+  const rowIn = (at: number, ...facts: Facts[]) =>
+    rowsOf(new Snapshot(facts, at), undefined, known).find(({ kind }) => kind === 'lock');
+  const first = rowIn(NOW, held, a, b);
+  expect(first).toMatchObject({ state: 'held', who: 'a' });
+  expect(rowIn(NOW + 1_000, held, factsOf(session('a', 0)), b)).toBe(first);
+  expect(rowIn(NOW + 60_000, held, a, b)).toMatchObject({ state: 'overdue' });
+  expect(rowIn(NOW, held, b)).toMatchObject({ state: 'missing', who: 'a-0a' });
+  expect(rowIn(NOW, factsOf(lock('x', ['b', 1])), a, b)).toMatchObject({ who: 'b' });
+});
+
+describe('the dialog before an edited entry is removed', () => {
+  const edited = lockLease('rebuild', { 'holder/0a-1': 'sesion=a' });
+  const ask = (status: number, ...sessions: Lease[]) => {
+    const request = () =>
+      Promise.resolve(
+        status === 200 ? { kind: 'done', body: {} } : { kind: 'refused', status, message: '' },
+      );
+    const transport = { request } as unknown as Transport;
+    const action = actionOn('take', { namespace: 'ns', lease: 'rebuild' }, { attempt: '0a-1' });
+    return outlookOf(action, snapshotOf([edited, ...sessions]), transport);
+  };
+
+  it('warns that two processes may work as long as the probable holder may live', async () => {
+    const alive = {
+      risk: { tone: 'bad' },
+      first: { repair: 'delete-pod', target: 'a' },
+      facts: [
+        ['holder', 'probably a'],
+        ['renewed', new Date(NOW - 1_000).toISOString()],
+      ],
+    };
+    expect(await ask(200, session('a'))).toMatchObject(alive);
+    expect(await ask(403, session('a'))).toMatchObject(alive);
+  });
+
+  it('is calm if that has ended', async () => {
+    const calm = (text: string) => ({ risk: { tone: 'quiet', text }, first: undefined });
+    expect(await ask(404, session('a'))).toMatchObject(calm('Pod a is gone.'));
+    const silent =
+      'The holder has stopped renewing, 60s ago. If it was only frozen, a late write may still come when it wakes up.';
+    expect(await ask(200, session('a', 60))).toMatchObject(calm(silent));
+    expect((await ask(200)).risk?.text).toMatch(/^Its session is gone/);
+  });
+});
+
+describe('the timeline', () => {
+  it('tells that a Pod was deleted by this program', () => {
+    const history = new History();
+    const release = { kind: 'Change', type: 'released', namespace: 'ns', lease: 'x' };
+    const change = { ...release, session: 'a-0a', time: ago(0), reason: null } as Change;
+    history.add({ ...change, time: ago(60) });
+    history.podDeleted(deletePod('ns', 'a'), snapshotOf([session('a')]), NOW - 5_000);
+    history.add(change);
+    history.add({ ...change, session: 'b-0a' });
+    const reasons = history.of(release).map(({ reason }) => reason);
+    expect(reasons).toEqual([null, 'its Pod was deleted here', null]);
+  });
+
+  it('tells who held a lock, who lost it, and who has it', () => {
+    const changes: Change[] = [];
+    let time = NOW;
+    const clock = { now: () => time, wall: () => time, schedule: () => () => undefined };
+    const tracker = new ChangeTracker(clock, (change) => changes.push(change));
+    const both = [session('a'), session('b')].map(factsOf);
+    const first = factsOf(lock('x', ['a', 60], ['b', 30]));
+    tracker.listed({ facts: [...both, first], at: NOW });
+    time += 5_000;
+    const { metadata } = session('a');
+    tracker.written(factsOf({ metadata, spec: { holderIdentity: '', leaseDurationSeconds: 15 } }));
+    const again = { 'holder/0a-2': entry('b-0a', { since: ago(30) }) };
+    const second = factsOf(lockLease('x', again));
+    tracker.written(second);
+    const snapshot = new Snapshot([...both, second], time);
+    const view = pageOf(snapshot, subjectIn(['lock', 'ns', 'x']), changes).view;
+    expect(spansOf(changes, view ?? undefined)).toMatchObject([
+      { who: 'b', since: time, until: null, tone: 'good' },
+      { since: NOW - 60_000, until: time, ending: 'lost: session revoked', tone: 'bad' },
+    ]);
+  });
+
+  it('is drawn to scale, and its shortest spans can be seen', () => {
+    const span = (since: number, until: number | null): Span => {
+      return { who: 'a', since, until, ending: '', tone: 'good', waitedSeconds: null };
+    };
+    const { from, bars } = placed([span(900, null), span(500, 501), span(0, 500)], 1_000);
+    expect(from).toBe(0);
+    expect(bars.map(({ left, width }) => [left, width])).toEqual([
+      [90, 10],
+      [50, 0.4],
+      [0, 50],
+    ]);
+  });
+});
+
+describe('the list', () => {
+  const row = (name: string, more: Partial<Row> = {}): Row => ({
+    ...{ kind: 'lock', namespace: 'ns', name, lease: name, state: 'held', tone: 'good' },
+    ...{ who: 'billing-x2kq4', since: null, waiting: 0, words: 'billing-x2kq4-1f9a3c21' },
+    ...more,
+  });
+  const mapOf = (...all: Row[]) => new Map(all.map((one) => [keyOf(one), one]));
+
+  it('is searched by names, hashed names, Pods, sessions and whole log lines', () => {
+    const wanted = row('orders/17', { lease: 'orders-17-0d2162c13cf8cad7' });
+    const finds = (query: string) =>
+      [wanted, row('17', { words: '', who: '' })].filter(matcherOf(query));
+    expect(finds('Orders/17')).toEqual([wanted]);
+    expect(finds('0d2162c1')).toEqual([wanted]);
+    expect(finds('x2kq4')).toEqual([wanted]);
+    expect(finds('1f9a3c21')).toEqual([wanted]);
+    expect(finds('TIMEOUT: waited 30 s for lock orders/17: 17 wait')).toEqual([wanted]);
+    expect(finds('Lease orders-17-0d2162c13cf8cad7.')).toEqual([wanted]);
+    expect(finds('nothing')).toEqual([]);
+  });
+
+  it('knows the locks with a queue that does not move: the longest wait first', () => {
+    const leases = [
+      ...[session('a'), session('b'), session('dead', 400)],
+      lock('short', ['a', 90], ['b', 3]),
+      lock('long', ['a', 90], ['b', 30], ['b', 50]),
+      lock('longer', ['a', 90], ['b', 55]),
+      lock('unwanted', ['a', 90], ['dead', 80]),
+    ];
+    const all = mapOf(...rowsOf(snapshotOf(leases)));
+    expect(slowest(all, NOW).map(({ name }) => name)).toEqual(['longer', 'long']);
+  });
+
+  it('takes changes, and keeps its rows in place under the pointer', () => {
+    const before = mapOf(row('a'), row('b'), row('c'));
+    const news: News = {
+      ...{ at: NOW, link: { works: true, since: null, why: '' }, isAll: false, touched: [] },
+      rows: [row('b', { state: 'free' }), row('aa')],
+      gone: [keyOf(row('a'))],
+    };
+    const after = changed(before, news);
+    expect([...after.values()].map(({ name }) => name)).toEqual(['aa', 'b', 'c']);
+    const shown = steady([...before.values()], after);
+    expect(shown.map(({ name, state }) => [name, state])).toEqual([
+      ['a', 'gone'],
+      ['b', 'free'],
+      ['c', 'held'],
+    ]);
+    expect(changed(after, { ...news, rows: [], gone: [] })).toBe(after);
+  });
+
+  it('keeps the lines of what needs attention in place, and adds new ones below', () => {
+    const line = (id: string, text = '') => ({ id, text });
+    const latest = [line('new'), line('b', 'changed')];
+    expect(inPlace([line('a'), line('b')], latest)).toEqual([
+      line('a'),
+      line('b', 'changed'),
+      line('new'),
+    ]);
+  });
+
+  it('draws only what can be seen', () => {
+    expect(visible(10_000, 40, -500, 900)).toEqual({ from: 0, to: 22 });
+    expect(visible(10_000, 40, 200_000, 900)).toEqual({ from: 4_988, to: 5_035 });
+    expect(visible(3, 40, 0, 900)).toEqual({ from: 0, to: 3 });
+    expect(visible(3, 40, 9_000, 900)).toEqual({ from: 3, to: 3 });
+  });
+
+  it('leads to pages that have an address, whatever their names', () => {
+    const served = ['order-17', 'a/b', '50 %', '#x'].map((name) =>
+      servedSubject('ns', 'orders eu', name),
+    );
+    const invoices = { kind: 'lock', namespace: 'ns', lease: 'invoices' } as const;
+    for (const subject of [{ ...invoices, name: 'invoices' }, ...served]) {
+      const { kind, namespace, lease } = subject;
+      expect(routeOf(hashOf(subject))).toEqual({ kind, namespace, lease });
+      expect(subjectIn([kind, namespace, lease])).toEqual(subject);
+    }
+    expect(routeOf('#/other/ns/invoices')).toBeUndefined();
+    expect(routeOf('')).toBeUndefined();
+  });
+
+  it('takes only names of Leases into a path of the API server', () => {
+    expect(() => subjectIn(['lock', 'ns', '../pods'])).toThrow('has to name');
+    expect(() => subjectIn(['served', 'ns', 'orders'])).toThrow('has to name');
+    expect(() => subjectIn(['lock', 'a/b', 'x'])).toThrow('namespace');
+    expect(() => subjectIn(['pod', 'ns', 'x'])).toThrow('has to name');
+  });
+});
+
+const ID = '1f9a3c21-7c0e-4a55-9d53-2b1c8f7e6a10';
+const LEASE = 'lock-tfstate-staging-network';
+
+/** A Lease as the backend `kubernetes` writes it. Without a holder, the state is not locked. */
+function state(holder: string | undefined, minutes = 0, manager = 'HashiCorp'): Lease {
+  const info = {
+    ...{ ID: holder, Operation: 'OperationTypeApply', Info: '', Who: 'anna@ci-7' },
+    ...{ Version: '1.9.5', Created: ago(minutes * MINUTE), Path: '' },
+  };
+  const annotations = { 'app.terraform.io/lock-info': JSON.stringify(info) };
+  const fieldsV1 = { 'f:spec': { 'f:holderIdentity': {} } };
+  return {
+    metadata: {
+      ...{ name: LEASE, namespace: 'infra', uid: 'x' },
+      labels: {
+        ...{ tfstate: 'true', tfstateSecretSuffix: 'network', tfstateWorkspace: 'staging' },
+        'app.kubernetes.io/managed-by': 'terraform',
+      },
+      ...(holder === undefined ? {} : { annotations, managedFields: [{ manager, fieldsV1 }] }),
+    },
+    spec: { holderIdentity: holder ?? null },
+  };
+}
+
+describe('a state of Terraform', () => {
+  it('lists a locked state with who locked it, since when, and what unlocks it', () => {
+    const { rows, troubles } = look(new Picture(), NOW, state(ID, 5));
+    expect(rows).toMatchObject([
+      {
+        ...{ kind: 'terraform', name: 'tfstate-staging-network', lease: LEASE, who: 'anna@ci-7' },
+        ...{ since: NOW - 300_000, command: `TF_WORKSPACE=staging terraform force-unlock ${ID}` },
+      },
+    ]);
+    expect(troubles).toEqual([]);
+    expect(look(new Picture(), NOW, state(undefined)).rows).toEqual([]);
+  });
+
+  it('asks for attention when a state has been locked for hours, until it is unlocked', () => {
+    const picture = new Picture();
+    expect(look(picture, NOW, state(ID, 180, 'OpenTofu')).troubles).toMatchObject([
+      {
+        ...{ tone: 'warn', state: 'state locked', since: NOW - 180 * 60_000 },
+        sentence: expect.stringMatching(/^anna@ci-7 locked it for apply\./) as string,
+        command: `TF_WORKSPACE=staging tofu force-unlock ${ID}`,
+      },
+    ]);
+    const { rows, troubles } = look(picture, NOW, state(undefined));
+    expect(rows).toEqual([]);
+    expect(troubles).toMatchObject([{ state: 'mended', sentence: 'It is free.' }]);
+    expect(troubles[0]).not.toHaveProperty('command');
+  });
+
+  it('has a page for each locked state', () => {
+    const asked = subjectIn(['terraform', 'infra', LEASE]);
+    const page = pageOf(snapshotOf([state(ID, 5)]), asked, []);
+    expect(keyOf(page.subject)).toBe(`terraform/infra/${LEASE}`);
+    expect(page.terraform).toMatchObject({ who: 'anna@ci-7', workspace: 'staging', id: ID });
+    expect(pageOf(snapshotOf([state(undefined)]), asked, []).terraform).toBeUndefined();
+  });
+
+  it('still tells how to unlock a state if nothing says who locked it', () => {
+    const lease = state(ID, 180);
+    delete lease.metadata.annotations;
+    const [row] = look(new Picture(), NOW, lease).rows;
+    expect(row).toMatchObject({
+      who: 'unknown',
+      command: `TF_WORKSPACE=staging terraform force-unlock ${ID}`,
+    });
+  });
+});

@@ -1,0 +1,188 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { WaitGraph, type ContendedLock, type HeldUp } from '../../../src/protocol/deadlock.ts';
+import { parseEntry, type Entry } from '../../../src/protocol/entry.ts';
+import { WAITS_ANNOTATION } from '../../../src/protocol/lease.ts';
+import { mayHoldBeside, type Mode } from '../../../src/protocol/mode.ts';
+import { formatWaits, waitsOf, type Wait } from '../../../src/protocol/waits.ts';
+import { must } from '../virtual/world/helpers.ts';
+import { ago, entry as entryText } from './leases.ts';
+
+interface Ask {
+  readonly mode: Mode;
+  readonly weight?: number;
+  readonly of?: number;
+}
+
+/** The entry of a task in a lock. */
+function entry(task: number, lock: string, ask: Ask): Entry {
+  const id = `${lock}-${String(task)}`;
+  const words = { uid: `uid-${String(task)}`, since: ago(8), ...ask };
+  return must(parseEntry(id, entryText(`s${String(task)}`, words)));
+}
+
+const ALONE: Ask = { mode: 'exclusive' };
+
+function lock(name: string, holders: readonly Entry[], queue: readonly Entry[]): ContendedLock {
+  return { namespace: 'ns', lease: name, name, holders, queue, resized: undefined };
+}
+
+/** That a task waits in a lock and keeps others. */
+function waits(task: number, name: string, keeps: readonly string[]): HeldUp {
+  const tag = `-${String(task)}`;
+  return {
+    kind: 'yields',
+    number: 1,
+    session: `s${String(task)}`,
+    namespace: 'ns',
+    lock: name,
+    behind: name + tag,
+    keeps: keeps.map((kept) => kept + tag),
+  };
+}
+
+describe('who waits for whom', () => {
+  it('is none of two tasks of one process, as far as only the process is known', () => {
+    const locks = [
+      lock('x', [entry(1, 'x', { mode: 'shared' })], [entry(1, 'x', ALONE)]),
+      lock('y', [entry(2, 'y', ALONE)], [entry(1, 'y', ALONE)]),
+    ];
+    const all = [waits(1, 'x', ['x']), waits(1, 'y', ['x'])].map((wait): HeldUp => ({
+      ...wait,
+      kind: 'process',
+    }));
+    expect([...new WaitGraph(locks, all).cycles()]).toEqual([]);
+  });
+
+  it('is none where a newer version holds, or waits, in a way that is not known', () => {
+    const newer = { ...entry(1, 'x', ALONE), version: 2 };
+    const all = [waits(1, 'y', ['x']), waits(2, 'x', ['y'])];
+    for (const holder of [newer, entry(1, 'x', ALONE)]) {
+      const locks = [
+        lock('x', [holder], [entry(2, 'x', ALONE)]),
+        lock('y', [entry(2, 'y', ALONE)], [entry(1, 'y', ALONE)]),
+      ];
+      const cycles = [...new WaitGraph(locks, all).cycles()];
+      expect(cycles).toHaveLength(holder === newer ? 0 : 1);
+    }
+  });
+
+  it('is what is left when all have gone on who can', () => {
+    fc.assert(
+      fc.property(arbitraryTasks(), (tasks) => {
+        const { locks, all } = stateOf(tasks);
+        const graph = new WaitGraph(locks, all);
+        const stuck = leftOf(tasks, locks);
+        const inCycles = all.filter((wait) => graph.cycleThrough(wait) !== undefined);
+        const told = [...graph.cycles()].flat();
+        for (const { session } of [...inCycles, ...told.map(({ wait }) => wait)]) {
+          expect(stuck).toContain(session);
+        }
+        expect(inCycles.length > 0).toBe(stuck.size > 0);
+        expect(told.length > 0).toBe(stuck.size > 0);
+      }),
+      { numRuns: 3_000 },
+    );
+  });
+});
+
+interface Task {
+  readonly number: number;
+  /** In the order of the locks: how it holds each, if it does. */
+  readonly holds: readonly (Ask | undefined)[];
+  readonly waits: { readonly lock: number; readonly ask: Ask } | undefined;
+}
+
+const LOCKS = ['a', 'b', 'c', 'd'];
+/** The last one is a semaphore. */
+const PERMITS = 3;
+
+function arbitraryTasks(): fc.Arbitrary<readonly Task[]> {
+  const ask = (index: number): fc.Arbitrary<Ask> =>
+    index === LOCKS.length - 1
+      ? fc
+          .integer({ min: 1, max: PERMITS })
+          .map((weight) => ({ mode: 'permit', weight, of: PERMITS }))
+      : fc.constantFrom<Ask>({ mode: 'exclusive' }, { mode: 'shared' });
+  const wait = fc
+    .nat(LOCKS.length - 1)
+    .chain((index) => ask(index).map((asked) => ({ lock: index, ask: asked })));
+  const one = fc.record({
+    holds: fc.tuple(...LOCKS.map((_, index) => fc.option(ask(index), { nil: undefined, freq: 1 }))),
+    waits: fc.option(wait, { nil: undefined, freq: 4 }),
+  });
+  return fc
+    .array(one, { minLength: 2, maxLength: 6 })
+    .map((tasks) => tasks.map((task, number) => ({ number, ...task })));
+}
+
+/** The locks as these tasks hold them, as far as they may beside each other, and wait for them. */
+function stateOf(tasks: readonly Task[]) {
+  const locks = LOCKS.map((name, index) => {
+    const holders: Entry[] = [];
+    for (const { number, holds } of tasks) {
+      const asked = holds[index];
+      const candidate = asked && entry(number, name, asked);
+      if (candidate && mayHoldBeside(holders, candidate, undefined)) holders.push(candidate);
+    }
+    const queue = tasks.flatMap(({ number, waits: waiting }) => {
+      const isHolder = holders.some(({ session }) => session === `s${String(number)}`);
+      const isHere = waiting?.lock === index && !isHolder;
+      return isHere ? [entry(number, name, waiting.ask)] : [];
+    });
+    return lock(name, holders, queue);
+  });
+  const all = locks.flatMap(({ lease, queue }) =>
+    queue.map(({ session }): HeldUp => {
+      const held = locks.filter(({ holders }) => holders.some((one) => one.session === session));
+      return waits(
+        Number(session.slice(1)),
+        lease,
+        held.map((one) => one.lease),
+      );
+    }),
+  );
+  return { locks, all: all.filter(({ keeps }) => keeps.length > 0) };
+}
+
+/** The sessions that wait for ever when everybody who can goes on, and gives back all that it holds. */
+function leftOf(tasks: readonly Task[], locks: readonly ContendedLock[]): ReadonlySet<string> {
+  const now = locks.map(({ holders, queue }) => ({ holders: [...holders], queue: [...queue] }));
+  for (let isMoving = true; isMoving;) {
+    isMoving = false;
+    for (const one of now) {
+      const [head] = one.queue;
+      if (!head || !mayHoldBeside(one.holders, head, undefined)) continue;
+      one.holders.push(head);
+      one.queue.shift();
+      isMoving = true;
+    }
+    for (const { number } of tasks) {
+      const isIt = ({ session }: Entry): boolean => session === `s${String(number)}`;
+      if (now.some(({ queue }) => queue.some(isIt))) continue;
+      for (const one of now) one.holders = one.holders.filter((holder) => !isIt(holder));
+    }
+    isMoving ||= now.some(
+      ({ holders, queue }) => queue[0] !== undefined && mayHoldBeside(holders, queue[0], undefined),
+    );
+  }
+  return new Set(now.flatMap(({ queue }) => queue.map(({ session }) => session)));
+}
+
+describe('what a session tells of its waits', () => {
+  const read = (text: string): readonly Wait[] =>
+    waitsOf({ metadata: { name: 's', annotations: { [WAITS_ANNOTATION]: text } } });
+
+  it('is left out where it cannot be read, and where there is no room', () => {
+    const known = '1:inside:ns/x:0a-1:0a-2';
+    expect(read(`2:guessed:ns/x:0a-1:0a-2 ${known} x 3:inside:ns/x:0a-1:`)).toHaveLength(1);
+    expect(read(`${known},,0a-3`)).toEqual([]);
+    fc.assert(fc.property(fc.string(), (text) => void read(text)));
+    const [one] = read(known);
+    const text = formatWaits(
+      Array.from({ length: 1_000 }, () => one).flatMap((each) => each ?? []),
+    );
+    expect(text.length).toBeLessThan(8_193);
+    expect(read(text).length).toBeGreaterThan(300);
+  });
+});

@@ -1,0 +1,466 @@
+import { describe, expect, it } from 'vitest';
+import { blockers, checkDeadlocks, checkStuck } from '../../../src/admin/doctor/check-stuck.ts';
+import { judgeGuard } from '../../../src/admin/doctor/check-guard.ts';
+import { checkTtl, latencyOf, rated } from '../../../src/admin/doctor/check-latency.ts';
+import { checkLeases } from '../../../src/admin/doctor/check-leases.ts';
+import {
+  checkLockServers,
+  recoveryOf,
+  troublesOf,
+} from '../../../src/admin/doctor/check-lock-servers.ts';
+import { judgeOperator } from '../../../src/admin/doctor/check-operator.ts';
+import { judge } from '../../../src/admin/doctor/check-permissions.ts';
+import {
+  checkClock,
+  checkProgram,
+  checkVersion,
+  type Reached,
+} from '../../../src/admin/doctor/check-server.ts';
+import type { Lease } from '../../../src/protocol/lease.ts';
+import type { ToldState } from '../../../src/lock-server/server/questions.ts';
+import { AT, ago, entry, lease, lock, look, session } from './leases.ts';
+
+function reached(body: Reached['answer']['body'], asked = AT, answered = AT + 5): Reached {
+  return { answer: { kind: 'done', body, serverTime: AT }, asked, answered };
+}
+
+function check(...leases: readonly Lease[]) {
+  return checkLeases('billing', look(...leases));
+}
+
+/** An expected text with this part. */
+function having(part: string): string {
+  return expect.stringContaining(part) as string;
+}
+
+it('the program needs a Node that the package supports', () => {
+  expect(checkProgram('24.1.0').level).toBe('good');
+  expect(checkProgram('22.19.0').level).toBe('good');
+  expect(checkProgram('22.18.9')).toMatchObject({ level: 'bad' });
+  expect(checkProgram('20.20.0').remedy).toContain('22.19');
+});
+
+describe('the server', () => {
+  it('is judged by its version', () => {
+    const level = (minor: string, major = '1') =>
+      checkVersion(reached({ major, minor, gitVersion: `v${major}.${minor}.0` })).level;
+    expect(level('36')).toBe('good');
+    expect(level('35+')).toBe('good');
+    expect(level('29')).toBe('info');
+    expect(level('28')).toBe('warning');
+    expect(level('0', '2')).toBe('warning');
+    expect(checkVersion(reached({})).level).toBe('info');
+  });
+
+  it('has a clock that is known to a second', () => {
+    const clock = (asked: number, answered: number) => checkClock(reached({}, asked, answered));
+    expect(clock(AT, AT + 5).level).toBe('good');
+    expect(clock(AT + 900, AT + 990).level).toBe('good');
+    expect(clock(AT + 1_900, AT + 1_990).level).toBe('good');
+    expect(clock(AT - 60_000, AT + 60_000).level).toBe('good');
+    expect(clock(AT + 4_000, AT + 4_005).message).toContain('3.0s or more ahead of');
+    expect(clock(AT - 4_000, AT - 3_000).message).toContain('3.0s or more behind');
+  });
+});
+
+describe('latency', () => {
+  it('is told by median and p99', () => {
+    const times = Array.from({ length: 200 }, (_, index) => 200 - index);
+    expect(latencyOf(times)).toEqual({ median: 100, p99: 198 });
+    expect(latencyOf([7])).toEqual({ median: 7, p99: 7 });
+  });
+
+  it('is judged by the ttl', () => {
+    const level = (p99: number, ttl: number) => rated('x', 'y', { median: 1, p99 }, ttl).level;
+    expect(level(100, 15_000)).toBe('good');
+    expect(level(1_000, 15_000)).toBe('warning');
+    expect(level(3_000, 15_000)).toBe('bad');
+    expect(level(100, 2_000)).toBe('warning');
+  });
+
+  it('leaves a ttl some outage that it tolerates', () => {
+    const latency = { median: 1, p99: 5 };
+    expect(checkTtl(15_000, latency)).toMatchObject({
+      level: 'good',
+      data: { toleratedOutageSeconds: 5.99 },
+    });
+    expect(checkTtl(2_000, latency).level).toBe('warning');
+    expect(checkTtl(2_000, { median: 500, p99: 600 }).level).toBe('bad');
+    expect(checkTtl(15_000, undefined).level).toBe('good');
+  });
+});
+
+describe('permissions', () => {
+  const levels = (allowed: Parameters<typeof judge>[0]) =>
+    judge(allowed, 'billing').map(({ level }) => level);
+
+  it('are good when everything is allowed, and unknown when nobody says', () => {
+    expect(new Set(levels(() => true))).toEqual(new Set(['good']));
+    expect(new Set(levels(() => undefined))).toEqual(new Set(['info']));
+  });
+
+  it('are bad when neither locks nor elections can be used', () => {
+    const findings = judge((_, verb) => verb !== 'create', 'billing');
+    expect(findings[0]).toMatchObject({
+      level: 'bad',
+      message: 'locks (exec): not permitted to create leases',
+      remedy:
+        'add to a Role in namespace billing: { apiGroups: ["coordination.k8s.io"], resources: ["leases"], verbs: ["get", "watch", "create", "update", "patch", "delete"] }',
+    });
+    expect(findings[1]?.level).toBe('bad');
+  });
+
+  it('are no fault of people who only look, nor of applications that may not list', () => {
+    const looks = (_: unknown, verb: string): boolean => ['get', 'list', 'watch'].includes(verb);
+    const ofPerson = judge(looks, 'billing', false);
+    expect(ofPerson.map(({ level }) => level)).not.toContain('bad');
+    expect(ofPerson.map(({ level }) => level)).not.toContain('warning');
+    expect(judge(looks, 'billing', true)[0]?.level).toBe('bad');
+    const works = levels((_, verb) => verb !== 'list');
+    expect(new Set(works)).toEqual(new Set(['good', 'info']));
+  });
+
+  it('that suffice for elections alone are a warning for locks', () => {
+    const needed = new Set(['get', 'watch', 'create', 'update']);
+    const [locks, elections] = levels(
+      (rule, verb) => rule.resource === 'leases' && needed.has(verb),
+    );
+    expect([locks, elections]).toEqual(['warning', 'good']);
+  });
+});
+
+describe('Leases', () => {
+  const unreadable = lock('x', { 'holder/0a-1': 'garbage' });
+
+  it('tell of sessions that died, first of those that hold locks', () => {
+    const [silent] = check(
+      ...[session('a-1', 16), session('b-1', 15), session('c-1', 400)],
+      lock('x', { 'holder/1-1': entry('c-1') }),
+    );
+    expect(silent).toMatchObject({
+      level: 'warning',
+      remedy: 'leasehold revoke c-1 -n billing',
+      data: { sessions: 3, silent: ['a-1', 'c-1'] },
+    });
+    expect(check(session('a-1', 16))[0]?.message).toContain('none of which holds a lock');
+  });
+
+  it('tell of a session that was never renewed, once it is old', () => {
+    const written = (name: string, seconds: number): Lease =>
+      session(name, 0, { creationTimestamp: ago(seconds) }, { renewTime: null });
+    expect(check(written('old-1', 16), written('new-1', 15))[0]).toMatchObject({
+      level: 'warning',
+      data: { sessions: 2, silent: ['old-1'] },
+    });
+  });
+
+  it('tell of revoked sessions that nobody has deleted', () => {
+    const blank = (name: string, renewed: number): Lease =>
+      session(name, renewed, {}, { holderIdentity: '' });
+    expect(check(blank('a-1', 60), blank('b-1', 20))).toContainEqual(
+      expect.objectContaining({ check: 'blank-sessions', level: 'info', data: { blank: ['a-1'] } }),
+    );
+  });
+
+  it('tell of locks whose session is missing, or was made again', () => {
+    const orphaned = check(
+      session('a-1'),
+      lock('x', { 'holder/1-1': entry('gone-1') }),
+      lock('y', { 'holder/1-1': entry('a-1', { uid: 'another' }) }),
+      lock('z', { 'holder/1-1': entry('gone-2', { v: 2 }) }),
+    );
+    expect(orphaned.find(({ check }) => check === 'locks')).toMatchObject({
+      level: 'warning',
+      remedy: expect.stringMatching(
+        /^nothing if nobody needs it; .*: leasehold release x --force -n billing$/,
+      ) as string,
+      data: { orphaned: ['x', 'y'] },
+    });
+    expect(orphaned.find(({ check }) => check === 'newer-entries')?.data).toEqual({
+      locks: ['z'],
+    });
+  });
+
+  it('tell of entries that cannot be read', () => {
+    const findings = check(unreadable, lock('y', { 'queue/0b-2': 'garbage' }));
+    expect(findings.filter(({ check }) => check === 'unreadable')).toMatchObject([
+      {
+        level: 'bad',
+        remedy: having('leasehold release x --force --attempt 0a-1 -n billing'),
+      },
+      {
+        level: 'warning',
+        remedy: having('kubectl annotate lease y -n billing queue.leasehold.dev/0b-2-'),
+      },
+    ]);
+  });
+
+  it('name the process that probably holds such a lock, to end it first', () => {
+    const blocked = (silentFor: number) =>
+      check(session('web-1-0a', silentFor), unreadable).find(({ level }) => level === 'bad');
+    expect(blocked(1)).toMatchObject({
+      message: having('web-1 probably holds it, and lives'),
+      remedy: 'end web-1; when it has ended: leasehold release x --force --attempt 0a-1 -n billing',
+    });
+    expect(blocked(60)?.remedy).toMatch(/^find out who wrote it/);
+  });
+
+  it('with names of others give no command that does something else', () => {
+    const name = "x'; rm -rf $(pwd)";
+    const bad = check(lock('x', { 'holder/0a-1': 'garbage', 'leasehold.dev/name': name })).find(
+      ({ level }) => level === 'bad',
+    );
+    expect(bad?.remedy).toContain(String.raw`release 'x'\''; rm -rf $(pwd)' --force`);
+  });
+});
+
+describe('what does not move', () => {
+  const stuck = (...leases: readonly Lease[]) => checkStuck('billing', look(...leases));
+  const WELL = [{ level: 'good' }];
+  /** Session `a-1` has held it for so many seconds, and `b-1` waited for it. */
+  const waited = (held: number, waits: number, name = 'x', holder = 'a-1', waiter = 'b-1') =>
+    lock(name, {
+      'holder/1-1': entry(holder, { since: ago(held) }),
+      'queue/1-2': entry(waiter, { seen: 1, since: ago(waits) }),
+    });
+  const SESSIONS = [session('a-1'), session('b-1')];
+
+  it('is a queue that a living holder keeps waiting for 20 ttl', () => {
+    expect(stuck(...SESSIONS, waited(301, 400))).toMatchObject([
+      {
+        level: 'warning',
+        message: 'lock x has not moved for 5m1s: a holds it, and 1 waits',
+        remedy: 'leasehold describe x -n billing',
+        data: { lock: 'x', seconds: 301 },
+      },
+    ]);
+    expect(stuck(...SESSIONS, waited(300, 400))).toMatchObject(WELL);
+    expect(stuck(...SESSIONS, waited(4_000, 300))).toMatchObject(WELL);
+  });
+
+  it('is a lock whose holder misses renewals of a long ttl, while a living process waits', () => {
+    const killed = (silentFor: number): Lease =>
+      session('a-1', silentFor, {}, { leaseDurationSeconds: 600 });
+    expect(stuck(killed(310), session('b-1'), waited(320, 300))).toMatchObject([
+      {
+        level: 'warning',
+        message:
+          'a holds lock x, and has probably ended: it renewed 5m10s ago. 1 waits, for 4m50s more',
+        remedy: 'if its process is gone: leasehold revoke a-1 --now -n billing',
+      },
+    ]);
+    expect(stuck(killed(290), session('b-1'), waited(320, 300))).toMatchObject(WELL);
+    expect(stuck(killed(580), session('b-1'), waited(320, 300))).toMatchObject(WELL);
+    expect(stuck(killed(310), session('b-1', 60), waited(320, 310))).toMatchObject(WELL);
+  });
+
+  it('is a lock whose holder has ended, as its container was started again', () => {
+    const snapshot = look(...SESSIONS, waited(100, 90));
+    expect(blockers(snapshot)).toMatchObject([{ lease: 'a-1' }]);
+    expect(checkStuck('billing', snapshot, false, new Set(['a-1']))).toMatchObject([
+      { message: having('has ended: its container was started again') },
+    ]);
+  });
+
+  it('is an election without a leader', () => {
+    const election = (renewed: number): Lease => {
+      const times = { leaseDurationSeconds: 15, renewTime: ago(renewed) };
+      return lease('controller', {}, { holderIdentity: 'pod-1', leaseTransitions: 3, ...times });
+    };
+    expect(stuck(election(15))).toEqual([]);
+    expect(stuck(election(90))).toMatchObject([{ data: { election: 'controller', seconds: 90 } }]);
+  });
+
+  describe('is a job that', () => {
+    /** It runs every 10 minutes, and was made so many seconds ago. */
+    const job = (seconds: number, last?: object, paused?: object): Lease => {
+      const plan = { v: 1, everyMs: 600_000, atMostMs: 60_000, atLeastMs: 0 };
+      const times = { tick: ago(seconds), began: ago(seconds), ended: ago(seconds) };
+      const run = { v: 1, process: 'a', session: 'a-1', ...times, ...last };
+      const annotations = Object.entries({ plan, last: last && run, paused })
+        .filter(([, value]) => value !== undefined)
+        .map(([key, value]) => [`schedule.leasehold.dev/${key}`, JSON.stringify(value)]);
+      return lease('report', {
+        labels: { 'leasehold.dev/role': 'state' },
+        creationTimestamp: ago(seconds),
+        annotations: Object.fromEntries(annotations) as Record<string, string>,
+      });
+    };
+    const done = { outcome: 'done' };
+
+    it('nobody begins, whether it has ever run or not', () => {
+      for (const last of [done, undefined]) {
+        expect(stuck(job(300, last))).toMatchObject(WELL);
+        expect(stuck(job(700, last))).toMatchObject([
+          { message: having('and no process begins it'), data: { schedule: 'report' } },
+        ]);
+      }
+      expect(stuck(job(700, done))).toMatchObject([{ data: { seconds: 613 } }]);
+    });
+
+    it('is paused, and has skipped its ticks for a while', () => {
+      for (const last of [done, undefined]) {
+        expect(stuck(job(500, last, {}))).toMatchObject(WELL);
+        expect(stuck(job(700, last, {}))).toMatchObject([
+          { message: 'job report is paused, and has skipped its ticks for 10m' },
+        ]);
+      }
+      expect(stuck(job(700, done, { by: 'mia', reason: 'migration 42' }))).toMatchObject([
+        { message: having('job report is paused (by mia: migration 42), ') },
+      ]);
+      expect(stuck(job(700, done, { until: ago(30) }))).toMatchObject(WELL);
+    });
+
+    it('has failed', () => {
+      expect(stuck(job(300, { outcome: 'failed', message: 'no paper' }))).toMatchObject([
+        {
+          message:
+            'the last run of job report ended with outcome failed (no paper), and is not tried again',
+          remedy:
+            'find the reason: leasehold describe report -n billing; when it is mended, run the job: leasehold trigger report -n billing',
+        },
+      ]);
+    });
+  });
+
+  it('is a deadlock, which is bad if it cannot end by itself', () => {
+    const found = (waits: number) =>
+      checkDeadlocks(look(...SESSIONS, waited(100, waits), waited(100, waits, 'y', 'b-1', 'a-1')));
+    expect(found(20)).toEqual([]);
+    expect(found(40)).toMatchObject([
+      {
+        ...{ check: 'deadlock', level: 'warning', data: { proof: 'possible' } },
+        message: expect.stringMatching(
+          /^deadlock \(possible\): . holds . and waits for ., /,
+        ) as string,
+      },
+    ]);
+  });
+
+  it('reports a possible deadlock after two TTLs, also if those are short', () => {
+    const sessions = ['a-1', 'b-1'].map((name) =>
+      session(name, 1, {}, { leaseDurationSeconds: 3 }),
+    );
+    const found = (waits: number) =>
+      checkDeadlocks(look(...sessions, waited(9, waits), waited(9, waits, 'y', 'b-1', 'a-1')));
+    expect(found(6)).toEqual([]);
+    expect(found(7)).toMatchObject([{ level: 'warning', data: { proof: 'possible' } }]);
+  });
+
+  it('is never said to be well while another check has found a lock that nobody gets', () => {
+    expect(stuck(lock('x'))).toMatchObject(WELL);
+    expect(checkStuck('billing', look(lock('x')), true)).toEqual([]);
+  });
+});
+
+describe('a lock server', () => {
+  const limits = { connections: 100, ofClient: 100, ofLock: 100, ofPartition: 100 };
+  const calm: ToldState = {
+    ...{ epoch: 1, isRecovering: false, entries: 79, ofBusiestClient: 79, longestQueue: 79 },
+    ...{ connections: 79, limits },
+  };
+
+  it('is bad if its only process was killed', async () => {
+    const labels = { 'leasehold.dev/role': 'server' };
+    const annotations = { 'leasehold.dev/name': 'orders' };
+    const snapshot = look(
+      lease('orders.server', { labels, annotations }),
+      lock('orders.server.members', { 'holder/1-1': entry('a-1') }),
+      session('a-1', 60),
+    );
+    expect(await checkLockServers({}, 'billing', snapshot)).toMatchObject([
+      { level: 'bad', message: 'no server of orders runs: applications wait for its locks' },
+    ]);
+  });
+
+  it('tells of limits that are near', () => {
+    expect(troublesOf(calm)).toEqual([]);
+    expect(troublesOf({ ...calm, connections: 80 })).toHaveLength(1);
+    const full = { ofBusiestClient: 100, longestQueue: 90, entries: 80 };
+    expect(troublesOf({ ...calm, ...full })).toHaveLength(3);
+  });
+
+  it('tells of a recovery as long as it lasts, as nobody gets a lock meanwhile', () => {
+    const began = (secondsAgo: number): ToldState => {
+      const epoch = Math.floor((AT - Date.UTC(2026, 0, 1)) / 1_000) - secondsAgo;
+      return { ...calm, isRecovering: true, epoch };
+    };
+    expect(recoveryOf('orders', [calm, calm], AT)).toBeUndefined();
+    expect(recoveryOf('orders', [calm, began(9), began(10)], AT)).toMatchObject({
+      level: 'warning',
+      message: expect.stringMatching(/^2 of 16 parts .* for 10s so far/) as string,
+      remedy: expect.stringMatching(/^nothing: /) as string,
+    });
+    expect(recoveryOf('orders', [began(300)], AT)?.remedy).toMatch(/^look at the logs/);
+  });
+});
+
+describe('the operator', () => {
+  const election = (namespace: string, renewed: number, holderIdentity = 'operator-1'): Lease => {
+    const times = { leaseDurationSeconds: 8, renewTime: ago(renewed) };
+    return lease('leasehold-operator', { namespace }, { holderIdentity, ...times });
+  };
+  const judged = (leases: readonly Lease[], namespaces?: readonly string[]) =>
+    judgeOperator({ leases, namespaces, at: AT }, 'billing');
+
+  it('runs when its election is held and renewed, in any namespace', () => {
+    expect(judged([election('old', 60), election('leasehold', 8)])).toMatchObject({
+      level: 'good',
+      data: { installed: true, running: true, namespace: 'leasehold' },
+    });
+  });
+
+  it('does not run when nobody leads, or the leader is silent', () => {
+    const years = 6 * 365 * 86_400;
+    expect(judged([election('leasehold', years, '')])).toMatchObject({
+      level: 'warning',
+      remedy: having('kubectl get pods -n leasehold'),
+      data: { installed: true, running: false },
+    });
+    expect(judged([election('leasehold', 10)]).message).toContain('operator-1 renewed 10s ago');
+    const { metadata } = election('leasehold', 0);
+    expect(judged([{ metadata }]).level).toBe('warning');
+  });
+
+  it('is missing only where all namespaces were looked at', () => {
+    expect(judged([])).toMatchObject({ level: 'info', data: { installed: false } });
+    expect(judged([], ['billing', 'leasehold'])).toMatchObject({
+      level: 'info',
+      message: having('not in namespace billing or leasehold'),
+      data: { installed: null },
+    });
+  });
+});
+
+describe('the guard', () => {
+  const PART = 'validatingadmissionpolicies/leasehold-guard-locks';
+  const all = Array.from({ length: 6 }, () => PART);
+
+  it('is good only where it guards the namespace', () => {
+    const judged = (missing: readonly string[] | undefined, label: string | undefined) =>
+      judgeGuard({ missing, label }, 'billing');
+    expect(judged([], 'enforced').level).toBe('good');
+    expect(judged([], '')).toMatchObject({
+      level: 'info',
+      remedy: having('kubectl label namespace billing leasehold.dev/guard=warn'),
+    });
+    expect(judged([], 'warn')).toMatchObject({
+      level: 'info',
+      data: { installed: true, enforced: false },
+      remedy: having('--overwrite namespace billing'),
+    });
+    expect(judged([], undefined).remedy).toContain('--show-labels');
+    expect(judged([PART], 'enforced')).toMatchObject({
+      level: 'warning',
+      data: { installed: false },
+    });
+    expect(judged([PART], '').level).toBe('warning');
+    expect(judged(all, 'enforced')).toMatchObject({
+      level: 'warning',
+      message: having('nothing is refused'),
+    });
+    expect(judged(all, '')).toMatchObject({ level: 'info', data: { installed: false } });
+    expect(judged(undefined, '').data).toMatchObject({ installed: null });
+    expect(judgeGuard({ missing: [], label: 'enforced' }, 'kube-system').level).toBe('info');
+  });
+});

@@ -1,0 +1,178 @@
+import { describe, expect, it } from 'vitest';
+import {
+  lastStood,
+  released,
+  statedDuration,
+  takenOver,
+  transferTarget,
+  withStood,
+  publishedIn,
+  withPublished,
+} from '../../../src/protocol/election-lease.ts';
+import { type Lease, LAST_TERM_ANNOTATION } from '../../../src/protocol/lease.ts';
+import { isCandidate, standsBackFor } from '../../../src/primitives/election/campaign.ts';
+import { entryWith } from './leases.ts';
+import { notesOf } from './notes-of.ts';
+import { byPriority, candidateOf } from '../../../src/protocol/candidates.ts';
+import { lastTerm } from '../../../src/protocol/last-term.ts';
+
+const T0 = '2026-01-01T00:00:00.000000Z';
+const T1 = '2026-01-01T00:00:05.000000Z';
+
+/** A Lease as client-go leaves it, with what others put on it. */
+const held: Lease = {
+  metadata: { name: 'x', uid: 'u', resourceVersion: '5', annotations: { note: 'kept' } },
+  spec: {
+    holderIdentity: 'a',
+    leaseDurationSeconds: 15,
+    acquireTime: T0,
+    renewTime: T0,
+    leaseTransitions: 4,
+    preferredHolder: 'kept too',
+  },
+};
+
+describe('an election Lease, field for field as client-go writes it', () => {
+  it('counts a transition when it is taken over, also from nobody', () => {
+    const expected = {
+      holderIdentity: 'me',
+      leaseDurationSeconds: 10,
+      acquireTime: T1,
+      renewTime: T1,
+      leaseTransitions: 5,
+      preferredHolder: 'kept too',
+    };
+    expect(takenOver(held, 'me', 10, T1).spec).toEqual(expected);
+    expect(takenOver(released(held, T1, 'resigned'), 'me', 10, T1).spec).toEqual(expected);
+    expect(takenOver({ metadata: held.metadata }, 'me', 10, T1).spec?.leaseTransitions).toBe(1);
+    expect(notesOf(takenOver(held, 'me', 10, T1))).toEqual(held.metadata.annotations);
+  });
+
+  it('carries the note of a transfer until somebody takes it', () => {
+    const note = released(held, T1, 'resigned', 'b');
+    expect(transferTarget(note)).toBe('b');
+    expect(notesOf(note)).toEqual({ note: 'kept', 'leasehold.dev/transfer-to': 'b' });
+    expect(transferTarget(released(note, T1, 'resigned'))).toBeUndefined();
+    const taken = takenOver(note, 'c', 15, T1);
+    expect(notesOf(taken)).toEqual({ note: 'kept' });
+    // A note on a Lease that somebody holds means nothing.
+    expect(transferTarget({ ...note, spec: { holderIdentity: 'x' } })).toBeUndefined();
+  });
+
+  it('carries how long a leader had stood that stands no more, until somebody takes it', () => {
+    const free = withStood(released(held, T1, 'resigned'), 61_999);
+    expect(notesOf(free)).toEqual({ note: 'kept', 'leasehold.dev/stood': '61' });
+    expect(lastStood(free)).toBe(61_000);
+    expect(lastStood(released(held, T1, 'resigned'))).toBeUndefined();
+    expect(notesOf(takenOver(free, 'c', 15, T1))).toEqual({ note: 'kept' });
+    // Written by somebody else, or left in a Lease that is held.
+    const annotated = (stood: string): Lease => ({
+      metadata: { name: 'x', annotations: { 'leasehold.dev/stood': stood } },
+    });
+    expect(['', '-1', '1e9', 'long'].map((stood) => lastStood(annotated(stood)))).toEqual(
+      Array(4).fill(undefined),
+    );
+    expect(lastStood({ ...free, spec: { holderIdentity: 'x' } })).toBeUndefined();
+  });
+
+  it('states how long its holder may go unseen, at least a second', () => {
+    const stated = (leaseDurationSeconds?: number | null): number =>
+      statedDuration(
+        { metadata: { name: 'x' }, spec: { leaseDurationSeconds: leaseDurationSeconds ?? null } },
+        15,
+      );
+    expect([stated(7), stated(null), stated(0), stated(-5)]).toEqual([7_000, 15_000, 1_000, 1_000]);
+  });
+
+  it('is left to the candidate that was named, or to those that are younger than the last leader', () => {
+    const free = released(held, T1, 'resigned');
+    const wait = (lease: Lease, stood: number): number =>
+      standsBackFor(lease, { identity: 'pod-1_ab12', stood, retryPeriod: 2_000 });
+    expect(wait(free, 60_000)).toBe(0);
+    expect(wait(withStood(free, 60_000), 29_999)).toBe(0);
+    expect(wait(withStood(free, 60_000), 30_000)).toBe(100);
+    expect(wait(withStood(released(held, T1, 'resigned', 'pod-1'), 60_000), 60_000)).toBe(0);
+    expect(wait(withStood(released(held, T1, 'resigned', 'pod-2'), 60_000), 1)).toBe(2_000);
+  });
+
+  it('is transferred to an identity or to a pod', () => {
+    expect(isCandidate('pod-1_ab12', 'pod-1')).toBe(true);
+    expect(isCandidate('pod-1_ab12', 'pod-1_ab12')).toBe(true);
+    expect(isCandidate('pod-12_ab12', 'pod-1')).toBe(false);
+    expect(isCandidate('pod-1', '')).toBe(false);
+  });
+});
+
+describe('what a leader tells of itself', () => {
+  const told = withPublished(held, { value: 'v', priority: -3 });
+
+  it('has no priority if that is none', () => {
+    for (const priority of ['', 'high', '1.5', '1e3', ' 1', '99999999']) {
+      const annotations = { ...told.metadata.annotations, 'leasehold.dev/priority': priority };
+      expect(publishedIn({ ...told, metadata: { ...told.metadata, annotations } })).toEqual({
+        value: 'v',
+        priority: undefined,
+      });
+    }
+  });
+});
+
+describe('the entry of a candidate', () => {
+  it('that tells none is of something else', () => {
+    for (const more of [
+      'x=1',
+      'candidate=a',
+      'candidate=%ff priority=1',
+      'candidate=a priority=b',
+      'candidate=a priority=',
+    ]) {
+      const entry = entryWith(more);
+      expect(entry && candidateOf(entry)).toBeUndefined();
+    }
+  });
+
+  it('of the best comes first', () => {
+    const names = ['b 1', 'a 1', 'c 5', 'd -5'].map((text) => {
+      const [identity = '', priority] = text.split(' ');
+      return { identity, priority: Number(priority) };
+    });
+    expect(names.sort(byPriority).map(({ identity }) => identity)).toEqual(['c', 'a', 'b', 'd']);
+  });
+});
+
+const T2 = '2026-01-01T00:00:09.000000Z';
+
+/** What candidates of other libraries write: they keep annotations. */
+function byOthers(lease: Lease, spec: Lease['spec']): Lease {
+  return { ...lease, spec: { ...lease.spec, ...spec } };
+}
+
+describe('the last term', () => {
+  it('ended with the last renewal if the leader fell silent', () => {
+    const ended = Date.parse(T1);
+    const silent = { leader: 'a', since: Date.parse(T0), ended, reason: 'silent' };
+    expect(lastTerm(takenOver(byOthers(held, { renewTime: T1 }), 'b', 15, T2))).toEqual(silent);
+  });
+
+  it('is not known after a term of another library', () => {
+    const free = released(held, T2, 'resigned');
+    const led = byOthers(free, { holderIdentity: 'go', leaseTransitions: 5 });
+    expect(lastTerm(led)?.leader).toBe('a');
+    const left = byOthers(led, { holderIdentity: '' });
+    expect(lastTerm(left)).toBeUndefined();
+    expect(lastTerm(takenOver(left, 'b', 15, T2))).toBeUndefined();
+    expect(lastTerm(takenOver(led, 'b', 15, T2))?.leader).toBe('go');
+  });
+
+  it('is not known if somebody else has written the annotation, or a newer version', () => {
+    const note = { v: 1, term: 3, leader: 'a', since: T0, ended: T1, reason: 'stopped' };
+    const read = (text: string) =>
+      lastTerm({ ...held, metadata: { name: 'x', annotations: { [LAST_TERM_ANNOTATION]: text } } });
+    expect(read(JSON.stringify({ ...note, more: 1 }))?.reason).toBe('stopped');
+    expect(read(JSON.stringify({ ...note, since: undefined }))?.since).toBeUndefined();
+    for (const wrong of [{ v: 2 }, { term: 4 }, { leader: '' }, { ended: 'now' }, { reason: 5 }]) {
+      expect(read(JSON.stringify({ ...note, ...wrong }))).toBeUndefined();
+    }
+    for (const text of ['', 'null', '[]', '{', 'a']) expect(read(text)).toBeUndefined();
+  });
+});

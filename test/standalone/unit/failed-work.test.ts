@@ -1,0 +1,33 @@
+import { expect, it } from 'vitest';
+import type { LeaseholdEvent } from '../../../src/index.ts';
+import { ApiServer, connectToServer } from '../../../src/testing/index.ts';
+import { processWarnings } from './told.ts';
+
+/** The process warnings until a job of this client has failed twice. */
+async function warningsOfFailures(hears: boolean): Promise<string[]> {
+  const warnings = processWarnings();
+  await using server = await ApiServer.start();
+  const onEvent = hears ? (_: LeaseholdEvent): void => undefined : undefined;
+  await using leasehold = await connectToServer(server, onEvent ? { onEvent } : {});
+  let runs = 0;
+  await new Promise<void>((resolve) => {
+    const job = leasehold.once('report', { every: '1s', atMost: '1m' });
+    const running = job.run(() => {
+      runs += 1;
+      if (runs === 3) resolve();
+      throw new Error('no paper');
+    });
+    running.catch(() => undefined);
+  });
+  return warnings;
+}
+
+it('is told by a process warning if nobody listens', async () => {
+  const warnings = await warningsOfFailures(false);
+  expect(warnings).toHaveLength(2);
+  expect(warnings[0]).toMatch(/^leasehold: the run of report for .* ended: failed: no paper/);
+});
+
+it('is left to those who listen', async () => {
+  expect(await warningsOfFailures(true)).toEqual([]);
+});

@@ -1,0 +1,39 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import type { Lease } from '../../../src/protocol/lease.ts';
+import { parseRecord } from '../../../src/protocol/record.ts';
+
+function refusal(metadata: Partial<Lease['metadata']>, spec?: Lease['spec']): string {
+  const lease = { metadata: { name: 'report', namespace: 'billing', ...metadata }, spec };
+  try {
+    parseRecord(lease as Lease);
+  } catch (error) {
+    return error instanceof Error ? error.message : '';
+  }
+  throw new Error('it was taken for a lock');
+}
+
+describe('a Lease that is no lock', () => {
+  it('is left to who uses it, with a command that only looks', () => {
+    const labels = { 'leasehold.dev/role': 'state' };
+    const annotations = { 'schedule.leasehold.dev/plan': '{}' };
+    expect(refusal({ labels, annotations })).toBe(
+      'Lease report is no lock: a scheduled job uses it. Use another name; to see who uses this one: leasehold describe report -n billing',
+    );
+    expect(refusal({ labels })).toContain('a counter, a latch or a barrier uses it');
+    expect(refusal({})).toContain('another program uses it');
+    expect(refusal({}, { strategy: 'OldestEmulationVersion' })).toContain('of Kubernetes uses it');
+  });
+
+  it('is deleted on the advice of no text in the whole program', () => {
+    // What a Lease says may be needed by a program that lives: which tick has run, who holds a lock.
+    const advice = /(?:or|and|then) delete (?:it|(?:that|the) lease)\b/i;
+    const source = join(import.meta.dirname, '../../../src');
+    const files = readdirSync(source, { recursive: true, encoding: 'utf8' });
+    const found = files
+      .filter((file) => file.endsWith('.ts'))
+      .filter((file) => advice.test(readFileSync(join(source, file), 'utf8')));
+    expect(found).toEqual([]);
+  });
+});

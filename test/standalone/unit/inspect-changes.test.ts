@@ -1,0 +1,227 @@
+import { describe, expect, it } from 'vitest';
+import { changeLine } from '../../../src/admin/output/change-line.ts';
+import type { Lease } from '../../../src/protocol/lease.ts';
+import { ChangeTracker } from '../../../src/inspect/changes.ts';
+import { factsOf } from '../../../src/inspect/facts.ts';
+import type { Change } from '../../../src/inspect/views.ts';
+import { AT, ago, entry, lease, lock as lockLease, session as sessionLease } from './leases.ts';
+
+/** A tracker, time that is set by hand, and what was told since it was last asked. */
+function world() {
+  let now = 0;
+  const changes: Change[] = [];
+  const clock = { now: () => now, wall: () => AT + now, schedule: () => () => undefined };
+  const tracker = new ChangeTracker(clock, (change) => changes.push(change));
+  const taken = (): Change[] => changes.splice(0);
+  return {
+    tracker,
+    wait: (seconds: number) => (now += seconds * 1_000),
+    list: (...leases: Lease[]) => tracker.listed({ facts: leases.map(factsOf), at: AT + now }),
+    write: (one: Lease) => tracker.written(factsOf(one)),
+    remove: (one: Lease) => tracker.deleted(factsOf(one)),
+    /** The session of process `a` is `a-0`. */
+    session: (process: string, holderIdentity = process) =>
+      sessionLease(`${process}-0`, -now / 1_000, {}, { holderIdentity }),
+    /** Without what every change has, and what is null. */
+    told: () =>
+      taken().map(({ kind: _, time: _time, namespace: _namespace, lease: _lease, ...rest }) =>
+        Object.fromEntries(Object.entries(rest).filter(([, value]) => value !== null)),
+      ),
+    lines: () =>
+      taken().map((change) =>
+        changeLine(change, { namespaces: false }).slice('hh:mm:ss.mmm  '.length),
+      ),
+  };
+}
+
+/** Each process has held it, or waited for it, for a minute. */
+function lock(holder: string | undefined, ...queue: string[]): Lease {
+  const words = { seen: 1, since: ago(60) };
+  return lockLease('lock', {
+    ...(holder && { [`holder/${holder}-1`]: entry(`${holder}-0`, words) }),
+    ...Object.fromEntries(queue.map((one) => [`queue/${one}-1`, entry(`${one}-0`, words)])),
+  });
+}
+
+function election(holderIdentity: string, leaseTransitions = 1): Lease {
+  const times = { leaseDurationSeconds: 15, acquireTime: ago(60), renewTime: ago(0) };
+  return lease('election', {}, { holderIdentity, leaseTransitions, ...times });
+}
+
+describe('of a lock is told', () => {
+  it('who acquires, waits, is granted, gives up and releases, with how long', () => {
+    const { list, write, remove, session, wait, told } = world();
+    list(session('a'), session('b'), session('c'));
+    write(lock('a'));
+    wait(1);
+    write(lock('a', 'b'));
+    write(lock('a', 'b', 'c'));
+    wait(2);
+    write(lock('b', 'c'));
+    wait(1);
+    write(lock('b'));
+    remove(lock('b'));
+    const of = (process: string): object => ({
+      ...{ name: 'lock', attempt: `${process}-1`, session: `${process}-0`, process },
+      mode: 'exclusive',
+    });
+    expect(told()).toEqual([
+      { type: 'acquired', ...of('a') },
+      { type: 'waiting', ...of('b'), position: 1 },
+      { type: 'waiting', ...of('c'), position: 2 },
+      { type: 'released', ...of('a'), heldSeconds: 3 },
+      { type: 'granted', ...of('b'), from: 'a-0', waitedSeconds: 2 },
+      { type: 'gave-up', ...of('c'), waitedSeconds: 3 },
+      { type: 'released', ...of('b'), heldSeconds: 1 },
+    ]);
+  });
+
+  it('that it was lost, and why', () => {
+    const { list, write, remove, session, told } = world();
+    list(session('a'), session('b'), lock('a', 'b'));
+    write(session('a', ''));
+    write(lock('b'));
+    remove(session('b'));
+    remove(lock('b'));
+    expect(told()).toMatchObject([
+      { type: 'session-revoked', session: 'a-0', process: 'a' },
+      { type: 'lost', session: 'a-0', reason: 'session revoked', heldSeconds: 60 },
+      { type: 'granted', session: 'b-0', from: 'a-0', waitedSeconds: 60 },
+      { type: 'session-ended', session: 'b-0' },
+      { type: 'lost', session: 'b-0', reason: 'session missing', heldSeconds: 0 },
+    ]);
+  });
+
+  it('nothing twice, by an event or by a list after a gap', () => {
+    const { list, write, session, told } = world();
+    list(session('a'));
+    write(lock('a'));
+    told();
+    write(lock('a'));
+    list(lock('a'), session('a'));
+    list(lock('a'), session('a'));
+    expect(told()).toEqual([]);
+  });
+
+  it('after a gap what is new, and nobody is blamed for what was missed', () => {
+    const { list, session, told } = world();
+    list(session('a'), session('b'), lock('a', 'b'));
+    list(session('b'), session('c'), lock('b', 'c'));
+    expect(told()).toMatchObject([
+      { type: 'session-began', session: 'c-0' },
+      { type: 'released', session: 'a-0' },
+      { type: 'granted', session: 'b-0', from: 'a-0' },
+      { type: 'waiting', session: 'c-0' },
+      { type: 'session-ended', session: 'a-0' },
+    ]);
+  });
+
+  it('an entry that blocks it', () => {
+    const { list, write, told } = world();
+    list();
+    write(lockLease('lock', { 'holder/x-1': '?' }));
+    write(lockLease('lock', { 'holder/x-1': '?' }));
+    expect(told()).toMatchObject([{ type: 'unreadable', attempt: 'x-1' }]);
+  });
+
+  it('who holds how many permits, and that their number was changed', () => {
+    const { list, write, session, lines } = world();
+    list(session('a'), session('b'), session('c'));
+    const permits = (of: string, weight: number) => entry(of, { mode: 'permit', weight, of: 5 });
+    const first = { 'holder/0a-1': permits('a-0', 3) };
+    const resized = { 'leasehold.dev/permits': 'limit=8 stated=5' };
+    const next = `${permits('b-0', 4)} seen=1`;
+    write(lockLease('gpu', first));
+    write(lockLease('gpu', { ...first, 'queue/0b-1': next }));
+    write(lockLease('gpu', { ...first, 'queue/0b-1': next, ...resized }));
+    write(lockLease('gpu', { ...first, 'holder/0b-1': next, ...resized }));
+    write(lockLease('gpu', resized));
+    write(lockLease('gpu'));
+    write(lockLease('config', { 'holder/0c-1': entry('c-0', { mode: 'shared' }) }));
+    expect(lines().map((line) => line.replace(/ +/g, ' '))).toEqual([
+      'acquired gpu a-0 (3 permits)',
+      'waiting gpu b-0 (4 permits), place 1',
+      'resized gpu 8 permits, its programs state 5',
+      'granted gpu b-0 (4 permits), after 0ms',
+      'released gpu a-0 (3 permits), for 0ms',
+      'released gpu b-0 (4 permits), for 0ms',
+      'resized gpu 5 permits, as its programs state',
+      'acquired config c-0 (reader)',
+    ]);
+  });
+});
+
+describe('of a session is told', () => {
+  it('its beginning and its end, and of a revoked one not its deletion', () => {
+    const { list, write, remove, session, wait, told } = world();
+    list();
+    write(session('a'));
+    wait(2);
+    remove(session('a'));
+    write(session('b'));
+    write(session('b', ''));
+    remove(session('b', ''));
+    expect(told()).toMatchObject([
+      { type: 'session-began', session: 'a-0' },
+      { type: 'session-ended', session: 'a-0', heldSeconds: 2 },
+      { type: 'session-began', session: 'b-0' },
+      { type: 'session-revoked', session: 'b-0' },
+    ]);
+  });
+
+  it('once that it is overdue, and that it renewed after all', () => {
+    const { tracker, list, write, session, wait, told } = world();
+    list();
+    write(session('a'));
+    told();
+    wait(15);
+    tracker.tick(() => true);
+    expect(told()).toEqual([]);
+    wait(1);
+    tracker.tick(() => true);
+    tracker.tick(() => true);
+    expect(told()).toMatchObject([{ type: 'session-overdue', session: 'a-0' }]);
+    write(session('a'));
+    expect(told()).toMatchObject([{ type: 'session-renewed', session: 'a-0' }]);
+  });
+
+  it('not that it is overdue when it was so at the start, or when no read has confirmed it', () => {
+    const { tracker, list, session, wait, told } = world();
+    const stale = session('stale');
+    wait(20);
+    list(stale, session('a'));
+    tracker.tick(() => true);
+    wait(20);
+    tracker.tick(() => false);
+    expect(told()).toEqual([]);
+  });
+});
+
+describe('of an election is told', () => {
+  it('who leads after whom, and who resigned or was asked to', () => {
+    const { list, write, remove, told } = world();
+    list(election('a'));
+    write(election('b', 2));
+    const asked = election('b', 2);
+    asked.metadata.annotations = { 'leasehold.dev/resign': 'b/2', 'leasehold.dev/resign-to': 'c' };
+    write(asked);
+    write(election('', 2));
+    write(election('c', 3));
+    remove(election('c', 3));
+    expect(told()).toMatchObject([
+      { type: 'leading', process: 'b', from: 'a', heldSeconds: 60 },
+      { type: 'resign-requested', process: 'b', reason: 'in favour of c' },
+      { type: 'resigned', process: 'b' },
+      { type: 'leading', process: 'c' },
+      { type: 'resigned', process: 'c', reason: 'the Lease was deleted' },
+    ]);
+  });
+
+  it('that its leader is overdue', () => {
+    const { tracker, list, wait, told } = world();
+    list(election('a'));
+    wait(16);
+    tracker.tick(() => true);
+    expect(told()).toMatchObject([{ type: 'leader-overdue', process: 'a' }]);
+  });
+});

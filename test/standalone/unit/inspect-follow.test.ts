@@ -1,0 +1,149 @@
+import { describe, expect, it } from 'vitest';
+import type { Lease } from '../../../src/protocol/lease.ts';
+import type { Facts } from '../../../src/inspect/facts.ts';
+import { follow as followLeases } from '../../../src/inspect/list.ts';
+import type { Outcome } from '../../../src/kube/outcome.ts';
+import type { Requests } from '../../../src/kube/transport/transport.ts';
+import { Host } from '../../../src/testing/virtual/host.ts';
+import { VirtualStream } from '../../../src/testing/virtual/stream.ts';
+import { VirtualTime } from '../../../src/testing/virtual/time.ts';
+import { done, refused, unknown } from '../sim/world/answers.ts';
+
+/** An answer to a list or a watch, or a watch that tells these lines and then ends, unless it is silent. */
+type Step =
+  Outcome<never> | { readonly lines: readonly object[]; readonly end?: Error | 'silence' };
+
+/** A server that answers as it is told to, in this order, and after that has nothing to say. */
+async function follow(...steps: Step[]): Promise<{ requests: string[]; told: string[] }> {
+  const time = new VirtualTime();
+  const requests: string[] = [];
+  const told: string[] = [];
+  const stopping = new AbortController();
+  const next = (request: string): Step => {
+    requests.push(request);
+    const step = steps.shift();
+    if (!step) stopping.abort();
+    return step ?? unknown('no such step');
+  };
+  const server: Requests = {
+    request: () => Promise.resolve(next('list') as Outcome<never>),
+    openWatch: (_, { resourceVersion = '' }) => {
+      const step = next(`watch ${resourceVersion}`);
+      if ('kind' in step) return Promise.resolve(step);
+      const { lines, end } = step;
+      const stream = new VirtualStream(() => undefined);
+      stream.push(lines.map((line) => `${JSON.stringify(line)}\n`).join(''));
+      if (end === undefined) stream.finish();
+      else if (end !== 'silence') time.schedule(1, () => stream.destroy(end));
+      return Promise.resolve(done(stream, 0));
+    },
+    close: () => undefined,
+  };
+  const name = ({ lease }: Facts): string => lease;
+  const following = followLeases(
+    { requests: server, clock: new Host(time), random: () => 0.5 },
+    { namespace: 'ns' },
+    {
+      listed: ({ facts }) => told.push(`listed ${facts.map(name).join(' ')}`),
+      written: (facts) => told.push(`written ${name(facts)}`),
+      deleted: (facts) => told.push(`deleted ${name(facts)}`),
+      interrupted: () => told.push('interrupted'),
+      resumed: () => told.push('resumed'),
+    },
+    stopping.signal,
+  );
+  await time.settled(following);
+  return { requests, told };
+}
+
+function lease(name: string, version: number): Lease {
+  return { metadata: { name, namespace: 'ns', uid: 'uid', resourceVersion: String(version) } };
+}
+
+function list(version: number, ...names: string[]): Step {
+  const items = names.map((name) => lease(name, version));
+  const body = { metadata: { resourceVersion: String(version) }, items };
+  // Whoever asks says what it takes the answer for.
+  return done(body as never, 0);
+}
+
+const added = (name: string, version: number): object => ({
+  type: 'ADDED',
+  object: lease(name, version),
+});
+const forbidden = refused(403, 'Forbidden', 'no');
+const expired = { type: 'ERROR', object: { kind: 'Status', code: 410, message: 'too old' } };
+
+describe('following', () => {
+  it('goes on where it was after a reset, and says so', async () => {
+    const { requests, told } = await follow(
+      list(5),
+      { lines: [added('b', 6)], end: new Error('ECONNRESET') },
+      unknown('ECONNREFUSED'),
+      { lines: [added('c', 7)] },
+    );
+    expect(requests).toEqual(['list', 'watch 5', 'watch 6', 'watch 6', 'watch 7']);
+    expect(told).toEqual([
+      'listed ',
+      'written b',
+      'interrupted',
+      'interrupted',
+      'resumed',
+      'written c',
+    ]);
+  });
+
+  const error = { type: 'ERROR', object: { code: 500 } };
+  it.each([
+    ['an event of 410', 'which is no interruption', { lines: [expired] }],
+    ['an answer of 410', 'which is no interruption', refused(410, 'Expired', 'no')],
+    ['a watch that did not end in its time', 'and says so', { lines: [], end: 'silence' }],
+    ['an event that cannot be read', 'and says so', { lines: [{ type: 'ODD' }] }],
+    ['an error of the server', 'and says so', { lines: [error] }],
+  ] as [string, string, Step][])('lists again after %s, %s', async (_, says, step) => {
+    const { requests, told } = await follow(list(5, 'a'), step, list(9, 'b'), { lines: [] });
+    expect(requests.slice(0, 4)).toEqual(['list', 'watch 5', 'list', 'watch 9']);
+    const interruptions = says === 'and says so' ? ['interrupted'] : [];
+    expect(told).toEqual(['listed a', ...interruptions, 'listed b']);
+  });
+
+  it('lists again when it was told a version that the server does not know', async () => {
+    const bookmark = { type: 'BOOKMARK', object: { metadata: { resourceVersion: 'x' } } };
+    const unheard = refused(400, 'BadRequest', 'no');
+    const { requests } = await follow(list(5), { lines: [bookmark] }, unheard, list(5));
+    expect(requests).toEqual(['list', 'watch 5', 'watch x', 'list', 'watch 5']);
+  });
+
+  it('lists again when the server has gone back to an older version, as after a restore of etcd', async () => {
+    const { requests, told } = await follow(
+      list(5, 'a'),
+      { lines: [] },
+      list(3, 'b'),
+      list(3, 'b', 'c'),
+      { lines: [added('d', 4)] },
+    );
+    expect(requests.slice(0, 5)).toEqual(['list', 'watch 5', 'list', 'list', 'watch 3']);
+    expect(told).toEqual(['listed a', 'listed b c', 'written d']);
+  });
+
+  it.each([
+    ['the first list', [unknown('ECONNREFUSED')], 'API_UNREACHABLE'],
+    ['a list that is not permitted', [forbidden], 'FORBIDDEN'],
+    ['a watch that is not permitted', [list(5), forbidden], 'FORBIDDEN'],
+  ] as [string, Step[], string][])('fails with %s', async (_, steps, code) => {
+    await expect(follow(...steps)).rejects.toMatchObject({ name: 'LeaseholdError', code });
+  });
+
+  const metadata = { resourceVersion: '5' };
+  it.each([
+    ['an empty object', {}],
+    ['no items', { metadata }],
+    ['items that are no list', { metadata, items: 'x' }],
+    ['an item that is null', { metadata, items: [null] }],
+    ['no version', { metadata: {}, items: [] }],
+    ['a page that points to itself', { metadata: { ...metadata, continue: 'x' }, items: [] }],
+  ])('takes no answer for a list that has %s', async (_, body) => {
+    const answers = Array<Step>(20).fill(done(body as never, 0));
+    await expect(follow(...answers)).rejects.toMatchObject({ name: 'LeaseholdError' });
+  });
+});

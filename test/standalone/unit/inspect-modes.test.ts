@@ -1,0 +1,210 @@
+import { describe, expect, it } from 'vitest';
+import type { Lease } from '../../../src/protocol/lease.ts';
+import type { LockView } from '../../../src/inspect/views.ts';
+import {
+  ago,
+  described,
+  entry,
+  listed,
+  lock as lockLease,
+  look,
+  session,
+  views,
+} from './leases.ts';
+
+const PODS = { a: 'train-x2kq4-1f9a3c21', b: 'train-9pl2c-5e0c44aa', c: 'train-m8w6j-0d91b7f2' };
+
+type Who = keyof typeof PODS;
+
+/** Who holds it or waits for it, for how many seconds, and in which mode. */
+type Ask = readonly [who: Who, seconds: number, mode?: string, more?: Record<string, string>];
+
+const reader = (who: Who, seconds: number, more = {}): Ask => [who, seconds, 'shared', more];
+const permits = (who: Who, weight: number, seconds: number): Ask => [
+  ...([who, seconds, 'permit'] as const),
+  { weight: String(weight), of: '5' },
+];
+
+function lock(
+  name: string,
+  holders: readonly Ask[],
+  queue: readonly Ask[] = [],
+  limit = '',
+): Lease {
+  const entries = (kind: string, asks: readonly Ask[]) =>
+    asks.map(([who, seconds, mode = 'exclusive', more], index) => {
+      const id = `${PODS[who].slice(-8)}-${String(index + 1)}`;
+      const words = kind === 'queue' ? { seen: index } : { fence: `8123${String(seconds)}` };
+      return [`${kind}/${id}`, entry(PODS[who], { mode, since: ago(seconds), ...more, ...words })];
+    });
+  return lockLease(name, {
+    ...(Object.fromEntries([...entries('holder', holders), ...entries('queue', queue)]) as object),
+    ...(limit && { 'leasehold.dev/permits': `limit=${limit} stated=5` }),
+  });
+}
+
+function sessionOf(who: Who, renewed = 3, ttl = 15): Lease {
+  return session(
+    PODS[who],
+    renewed,
+    { creationTimestamp: ago(120) },
+    { leaseDurationSeconds: ttl },
+  );
+}
+
+const SESSIONS = [sessionOf('a'), sessionOf('b'), sessionOf('c')];
+
+function viewOf(lease: Lease, sessions = SESSIONS): LockView {
+  return views(lease, ...sessions)[0] as LockView;
+}
+
+/** What somebody on call reads at the end. */
+function adviceOn(lease: Lease, sessions?: Lease[], restarted?: readonly string[]): string[] {
+  const lines = described(viewOf(lease, sessions), restarted);
+  return lines.slice(lines.indexOf('What to do') + 1);
+}
+
+describe('what several hold', () => {
+  it('is listed by how many do', () => {
+    const snapshot = look(
+      lock('config', [reader('a', 8), reader('b', 90), reader('c', 1)]),
+      lock('gpu', [permits('a', 2, 8)], [permits('b', 4, 5)]),
+      lock('disk', [permits('a', 2, 8), permits('b', 1, 2)], [], '8'),
+      lock('idle', [], [], '1'),
+      lock('one', [['c', 2]], [reader('a', 1)]),
+      ...SESSIONS,
+    );
+    expect(listed(snapshot, 'lock')).toEqual([
+      'LOCK    HOLDER                    STATE  HELD  WAITERS  LONGEST',
+      'config  3 readers                 held   90s   0        -',
+      'gpu     2 of 5 permits            held   8s    1        5s',
+      'disk    3 of 8 permits (resized)  held   8s    0        -',
+      'idle    0 of 1 permit (resized)   free   -     0        -',
+      'one     train-m8w6j-0d91b7f2      held   2s    1        1s',
+    ]);
+  });
+
+  it('comes with advice when a holder lives and keeps others waiting', () => {
+    expect(adviceOn(lock('config', [reader('a', 8), reader('b', 90)], [['c', 10]]))).toEqual([
+      '  train-9pl2c holds it. If it should have released it by now:',
+      '  Ask it. It decides itself, so nothing can go wrong:',
+      '  leasehold release config -n ns --ask',
+      '  Or replace its process. All its locks are free when it has ended:',
+      '  end it on train-9pl2c.',
+      '  Or take this lock from it. If it lives, two processes work until it notices:',
+      '  leasehold release config -n ns --force',
+    ]);
+    const soon = lock('config', [reader('b', 90)], [['c', 9]]);
+    expect(described(viewOf(soon))).not.toContain('What to do');
+  });
+
+  const disk = lock('disk', [['a', 400]], [['b', 390]]);
+
+  it('comes with advice when the holder misses renewals of a long ttl', () => {
+    const sessions = [sessionOf('a', 350, 600), sessionOf('b')];
+    expect(described(viewOf(disk, sessions))).toContain(
+      '  Session   live: 4m10s of its ttl left, 2m old, has missed a renewal',
+    );
+    expect(adviceOn(disk, sessions)).toEqual([
+      '  train-x2kq4 has not renewed for 5m50s, and has probably ended. A waiter takes the lock in 4m10s.',
+      '  To free all its locks now, if its process is gone:',
+      '  leasehold revoke train-x2kq4-1f9a3c21 --now -n ns',
+    ]);
+  });
+
+  it('comes with advice when the container of the holder was started again', () => {
+    expect(adviceOn(disk, SESSIONS, [PODS.a])).toEqual([
+      '  train-x2kq4 has taken it before its container was started again, so that process has ended. To free all its locks:',
+      '  leasehold revoke train-x2kq4-1f9a3c21 --now -n ns',
+    ]);
+  });
+
+  it('comes with advice when nobody holds it and the first waiter does not take it', () => {
+    expect(adviceOn(lock('disk', [], [['b', 50]]))).toEqual([
+      '  Nobody holds it, and train-9pl2c does not take it. Its log says why:',
+    ]);
+  });
+
+  it('is a group where they say that they are members', () => {
+    const data = '{"address":"10.0.0.7:80","note":"a\\u0020b"}';
+    const members = [reader('a', 8, { member: '1', data }), reader('b', 2, { member: '1' })];
+    const workers = lock('workers', members);
+    expect(listed(look(workers, ...SESSIONS), 'lock')).toEqual([
+      'LOCK     HOLDER     STATE  HELD  WAITERS  LONGEST',
+      'workers  2 members  held   8s    0        -',
+    ]);
+    const lines = described(viewOf(workers));
+    expect(lines).toContain('Members     2');
+    expect(lines).toContain('  Metadata  {"address":"10.0.0.7:80","note":"a b"}');
+    const mixed = lock('mixed', [reader('a', 8, { data }), reader('b', 2)]);
+    expect(listed(look(mixed, ...SESSIONS), 'lock')[1]).toContain('2 readers');
+    expect(viewOf(mixed).holders.map(({ metadata }) => metadata)).toEqual([
+      { address: '10.0.0.7:80', note: 'a b' },
+      null,
+    ]);
+  });
+
+  it('is described with what each holds and wants', () => {
+    const gpu = lock('gpu', [permits('a', 3, 8), permits('b', 4, 2)], [permits('c', 5, 5)], '3');
+    const lines = described(viewOf(gpu));
+    expect(lines).toEqual([
+      'Lock        gpu',
+      'Namespace   ns',
+      'State       held',
+      'Permits     7 of 3 held, 4 too many: they are kept',
+      'Resized     to 3 permits; its programs state 5',
+      '',
+      'Holder      train-x2kq4-1f9a3c21',
+      '  Process   train-x2kq4',
+      '  Held      for 8s, since 2026-11-21 09:30:05Z',
+      '  Session   live: 12s of its ttl left, 2m old',
+      '  Attempt   1f9a3c21-1, 3 permits',
+      '  Fence     81238',
+      '',
+      'Holder      train-9pl2c-5e0c44aa',
+      '  Process   train-9pl2c',
+      '  Held      for 2s, since 2026-11-21 09:30:11Z',
+      '  Session   live: 12s of its ttl left, 2m old',
+      '  Attempt   5e0c44aa-2, 4 permits',
+      '  Fence     81232',
+      '',
+      'Queue       1 waiting, the longest for 5s; they go in this order',
+      '  #  SESSION               WAITED  MODE       STATE  TTL LEFT  ATTEMPT',
+      '  1  train-m8w6j-0d91b7f2  5s      5 permits  live   12s       0d91b7f2-1',
+      '',
+      'Events      none',
+      '',
+      'What to do',
+      '  The next in the queue wants more permits than there are. If by mistake:',
+      '  leasehold resize gpu --permits 5 -n ns',
+    ]);
+    expect(lines.filter((line) => line.length > 80)).toEqual([]);
+    const config = described(viewOf(lock('config', [reader('a', 8), reader('b', 2)], [['c', 5]])));
+    expect(config).toContain('Readers     2; a writer waits until there is none');
+    expect(config).toContain('  Attempt   1f9a3c21-1, mode shared');
+    expect(config.filter((line) => line.includes('exclusive'))).toEqual([
+      '  1  train-m8w6j-0d91b7f2  5s      exclusive  live   12s       0d91b7f2-1',
+    ]);
+  });
+
+  it('is told to programs', () => {
+    expect(viewOf(lock('gpu', [permits('a', 3, 8)], [permits('b', 1, 1)], '0'))).toMatchObject({
+      mode: 'permit',
+      permits: { held: 3, limit: 0, stated: 5, resized: true },
+      holders: [{ mode: 'permit', permits: 3, statedPermits: 5 }],
+      queue: [{ permits: 1 }],
+    });
+    expect(viewOf(lock('config', [reader('a', 8)]))).toMatchObject({
+      ...{ mode: 'shared', permits: null },
+      holders: [{ mode: 'shared', permits: null, statedPermits: null }],
+    });
+    // Somebody has changed the number for programs that stated another one.
+    const of4 = lock('gpu', [['a', 8, 'permit', { weight: '3', of: '4' }]], [], '9');
+    expect(viewOf(of4)).toMatchObject({ permits: { limit: 4, stated: 4, resized: false } });
+  });
+
+  it('counts as one lock of its session, however often that holds it', () => {
+    const [, ofSession] = views(lock('gpu', [permits('a', 1, 8), permits('a', 1, 8)]), ...SESSIONS);
+    expect(ofSession).toMatchObject({ holds: ['gpu'], waitsFor: [] });
+  });
+});

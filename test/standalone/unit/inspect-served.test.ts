@@ -1,0 +1,60 @@
+import { describe, expect, it } from 'vitest';
+import { factsOfServed, unreadSession } from '../../../src/inspect/served.ts';
+import { listing } from '../../../src/admin/output/listing.ts';
+import type { SessionFacts } from '../../../src/inspect/facts.ts';
+import { Snapshot } from '../../../src/inspect/snapshot.ts';
+import type { ToldEntry, ToldLock } from '../../../src/lock-server/server/questions.ts';
+import { AT, described } from './leases.ts';
+
+function entry(session: string, id: number, more: Partial<ToldEntry> = {}): ToldEntry {
+  return {
+    ...{ session, id, mode: 'exclusive', weight: 1, of: 1, data: null, fence: null, asked: null },
+    since: AT - 60_000,
+    ...more,
+  };
+}
+
+function shown(told: ToldLock, sessions = new Map<string, SessionFacts>()) {
+  const facts = factsOfServed(told, { namespace: 'shop', server: 'orders' }, sessions);
+  const snapshot = new Snapshot([...sessions.values(), facts], AT);
+  return {
+    line: [...listing(snapshot, [facts], { namespaces: false, wide: false })][1],
+    text: described(snapshot.view(facts)).join('\n'),
+  };
+}
+
+const read = (session: string): [string, SessionFacts] => [
+  session,
+  unreadSession(session, 'shop', AT),
+];
+
+describe('a lock of a lock server', () => {
+  it('is told of without the right to read sessions, and with the numbers of all who wait', () => {
+    const queue = Array.from({ length: 100 }, (_, id) => entry('ship-2-0b', id));
+    const asked = entry('ship-1-0a', 7, { fence: '17', asked: 'a deployment waits' });
+    const told = { lock: 'order 17', holders: [asked], holding: 1, weight: 1, queue, waiting: 250 };
+    const { line, text } = shown(told, new Map([read('ship-1-0a'), read('ship-2-0b')]));
+    expect(line).toMatch(/^order 17 +ship-1-0a +held +60s +250 +60s$/);
+    expect(text).toMatch(/^ {2}Process +ship-1$/m);
+    expect(text).toMatch(/^ {2}Session +live: \? of its ttl left$/m);
+    expect(text).toMatch(/^ {2}Attempt +0a\.7, /m);
+    expect(text).toMatch(/^ {2}Asked +to release it: a deployment waits$/m);
+    expect(text).toMatch(/^Queue +250 waiting/m);
+    expect(text).toMatch(/^ {2}and 150 more$/m);
+    expect(text).toMatch(/^ {2}leasehold release 'order 17' --server orders -n shop --ask$/m);
+  });
+
+  it('counts the permits of holders that are not told', () => {
+    const holder = entry('ship-1-0a', 1, { mode: 'permit', weight: 2, of: 500 });
+    const told = { lock: 'pool', holders: [holder], holding: 180, weight: 360 };
+    const { line } = shown({ ...told, queue: [], waiting: 0 }, new Map([read('ship-1-0a')]));
+    expect(line).toMatch(/^pool +360 of 500 permits +held/);
+  });
+
+  it('needs no help if its holder is dead', () => {
+    const told = { lock: 'order', holders: [entry('gone-0c', 1)], holding: 1, weight: 1 };
+    const { text } = shown({ ...told, queue: [], waiting: 0 });
+    expect(text).toMatch(/^State +missing$/m);
+    expect(text).toMatch(/^ {2}Nothing: the server frees it/m);
+  });
+});

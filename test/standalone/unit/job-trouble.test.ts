@@ -1,0 +1,84 @@
+import { expect, it } from 'vitest';
+import { comingTroubles } from '../../../src/protocol/job-trouble.ts';
+import type { LastRun, RunEntry, RunOutcome } from '../../../src/protocol/schedule.ts';
+import { PLAN, lastRun } from './leases.ts';
+
+const MINUTE = 60_000;
+/** Times are minutes after this one. */
+const START = Date.UTC(2026, 10, 21, 9);
+
+type Job = Parameters<typeof comingTroubles>[0];
+
+const at = (minutes: number): number => START + minutes * MINUTE;
+
+const ended = (tick: number, outcome: RunOutcome, more: Partial<LastRun> = {}): LastRun =>
+  lastRun(at(tick), { outcome, ...more });
+
+/** What is wrong with the job after so many minutes, and since which one. */
+function troubles(minutes: number, job: Partial<Job>): [kind: string, since: number][] {
+  const known = { plan: PLAN, run: undefined, last: undefined, earlier: [], pausing: undefined };
+  return comingTroubles({ ...known, createdAt: at(1), ...job })
+    .filter(({ from }) => at(minutes) > from)
+    .map(({ kind, since }) => [kind, (since - START) / MINUTE]);
+}
+
+it('a job is late a minute after the first tick that nobody has begun', () => {
+  const last = ended(0, 'done');
+  expect(troubles(11, { last })).toEqual([]);
+  expect(troubles(35, { last })).toEqual([['late', 10]]);
+  expect(troubles(35, { last, plan: { ...PLAN, atLeast: 15 * MINUTE } })).toEqual([['late', 20]]);
+  const run: RunEntry = {
+    ...{ ...last, id: '1f9a3c21-1', sessionUid: 'uid', ttl: 15, fence: 1n, atMost: 12 * MINUTE },
+  };
+  expect(troubles(21, { run })).toEqual([]);
+  expect(troubles(35, { run })).toEqual([['late', 20]]);
+});
+
+it('a job that was never run is late from its first tick on', () => {
+  expect(troubles(11, {})).toEqual([]);
+  expect(troubles(12, {})).toEqual([['late', 10]]);
+  expect(troubles(12, { createdAt: undefined })).toEqual([]);
+});
+
+it('a paused job has skipped its ticks since the pause, also if it was never run', () => {
+  const pausing = { since: at(15), until: undefined };
+  for (const last of [undefined, ended(0, 'failed')]) {
+    expect(troubles(20, { last, pausing })).toEqual([]);
+    expect(troubles(35, { last, pausing })).toEqual([['paused', 20]]);
+    expect(troubles(35, { last, pausing: { ...pausing, until: at(32) } })).not.toContainEqual(
+      expect.arrayContaining(['late']),
+    );
+  }
+});
+
+it.each<[RunOutcome, boolean]>([
+  ['done', false],
+  ['stopped', false],
+  ['failed', true],
+  ['timed-out', true],
+  ['lost', true],
+])('a job whose last run ended as %s is failing: %s', (outcome, isFailing) => {
+  const earlier = [ended(10, 'failed'), ended(0, 'done')];
+  const found = troubles(22, { last: ended(20, outcome), earlier });
+  expect(found).toEqual(isFailing ? [['failing', 11]] : []);
+});
+
+it('a job is not failing while its tick may be tried again, unless the tick before has failed, too', () => {
+  const plan = { ...PLAN, retries: 2 };
+  const tries = [2, 1].map((tryNumber) => ended(10, 'failed', { tryNumber, retries: 2 }));
+  const [last, first] = tries as [LastRun, LastRun];
+  expect(troubles(12, { plan, last, earlier: [first, ended(0, 'done')] })).toEqual([]);
+  expect(troubles(12, { plan, last, earlier: [first, ended(0, 'lost')] })).toEqual([
+    ['failing', 1],
+  ]);
+  // Nobody has tried again in time.
+  const [[kind] = []] = troubles(18, { plan, last, earlier: [first] });
+  expect(kind).toBe('failing');
+  const third = { ...last, tryNumber: 3 };
+  expect(troubles(12, { plan, last: third, earlier: tries })).toEqual([['failing', 11]]);
+});
+
+it('a plan that cannot be read makes no trouble', () => {
+  const plan = { ...PLAN, every: undefined, cron: 'garbled' };
+  expect(troubles(35, { plan, last: ended(0, 'done') })).toEqual([]);
+});

@@ -1,0 +1,287 @@
+import { existsSync, rmSync } from 'node:fs';
+import { delimiter } from 'node:path';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { kubeconfigAccess } from '../../../src/kube/config/kubeconfig.ts';
+import { readKubeconfig } from '../../../src/kube/config/kubeconfig-file.ts';
+import type { Clock } from '../../../src/util/clock.ts';
+import type { ClusterAccess } from '../../../src/kube/transport/sockets.ts';
+import { createAuthority, createClientCertificate, type KeyPair } from '../../../harness/cluster/certificates.ts';
+import { filesForTest, type TestFiles } from './local-server.ts';
+import { failure } from './told.ts';
+
+let files: TestFiles;
+let now = 0;
+const clock: Clock = { now: () => now, wall: () => now, schedule: () => () => undefined };
+
+beforeEach(() => {
+  files = filesForTest();
+  for (const name of ['KUBECONFIG', 'HTTPS_PROXY', 'https_proxy']) vi.stubEnv(name, '');
+  vi.stubEnv('HOME', files.path());
+});
+
+afterEach(() => {
+  vi.restoreAllMocks();
+  vi.unstubAllEnvs();
+});
+
+/** By a kubeconfig with this text. */
+function accessBy(text: string): Promise<ClusterAccess> {
+  return kubeconfigAccess({ kubeconfig: files.write('config', text), context: undefined }, clock);
+}
+
+function access(cluster: string, user: string): Promise<ClusterAccess> {
+  return accessBy(`
+apiVersion: v1
+kind: Config
+current-context: here
+clusters: [{ name: c, cluster: { server: 'https://10.0.0.1:6443'${cluster} } }]
+users: [{ name: u, user: { ${user} } }]
+contexts: [{ name: here, context: { cluster: c, user: u, namespace: billing } }]
+`);
+}
+
+async function clientCertificates(): Promise<[KeyPair, KeyPair]> {
+  const authority = await createAuthority();
+  const create = (): Promise<KeyPair> => createClientCertificate(authority, 'jane', []);
+  return [await create(), await create()];
+}
+
+describe('a kubeconfig', () => {
+  it('names server, namespace, and where they came from', async () => {
+    const { server, namespace, source } = await access('', 'token: t');
+    expect({ server, namespace, source }).toEqual({
+      server: 'https://10.0.0.1:6443',
+      namespace: 'billing',
+      source: `kubeconfig ${files.path('config')}, context here`,
+    });
+  });
+
+  it.each([
+    ['token: t', 'Bearer t'],
+    ['username: a, password: b', 'Basic YTpi'],
+    ['password: b', 'Basic OmI='],
+    ['token: t, tokenFile: missing', 'Bearer t'],
+    ['', undefined],
+  ])('with user { %s } authenticates as %s', async (user, header) => {
+    expect(await (await access('', user)).authorization(false)).toBe(header);
+  });
+
+  it('reads a token file again when it is old, or its token was refused', async () => {
+    files.write('token', 'one\n');
+    const credentials = await access('', 'tokenFile: token, token: unused');
+    files.write('token', 'two\n');
+    expect(await credentials.authorization(false)).toBe('Bearer one');
+    expect(await credentials.authorization(true)).toBe('Bearer two');
+    files.write('token', 'three\n');
+    now += 31_000;
+    expect(await credentials.authorization(false)).toBe('Bearer three');
+    rmSync(files.path('token'));
+    expect(await credentials.authorization(true)).toBe('Bearer three');
+  });
+
+  it('takes the token beside a token file until that can be read', async () => {
+    const credentials = await access('', 'tokenFile: token, token: beside');
+    files.write('token', 'in the file\n');
+    expect(await credentials.authorization(true)).toBe('Bearer in the file');
+    files.write('token', '\n');
+    expect(await credentials.authorization(true)).toBe('Bearer in the file');
+  });
+
+  it('is read again when its credentials were refused', async () => {
+    const credentials = await access('', 'token: one, as: jane');
+    await access('', 'token: two, as: joe');
+    expect(await credentials.authorization(false)).toBe('Bearer one');
+    expect(credentials.headers).toEqual({ 'impersonate-user': 'jane' });
+    expect(await credentials.authorization(true)).toBe('Bearer two');
+    expect(credentials.headers).toEqual({ 'impersonate-user': 'joe' });
+    files.write('config', 'half of it: [');
+    expect(await credentials.authorization(true)).toBe('Bearer two');
+  });
+
+  it('read again gives its new certificate, and a new plugin one answer for all', async () => {
+    const [one, two] = await clientCertificates();
+    const data = ({ certificate, key }: KeyPair): string =>
+      `client-certificate-data: ${Buffer.from(certificate).toString('base64')}, ` +
+      `client-key-data: ${Buffer.from(key).toString('base64')}`;
+    const credentials = await access('', data(one));
+    await access('', data(two));
+    await credentials.authorization(true);
+    expect(credentials.tls.cert?.toString()).toBe(two.certificate);
+    const script = `echo >>${files.path('runs')}; echo '{ "status": { "token": "t" } }'`;
+    const exec = { apiVersion: 'client.authentication.k8s.io/v1', command: 'sh' };
+    const plugin = `exec: ${JSON.stringify({ ...exec, args: ['-c', script] })}`;
+    files.write('config', files.read('config').replace(data(two), plugin));
+    const answers = await Promise.all([1, 2].map(async () => credentials.authorization(true)));
+    expect(answers).toEqual(['Bearer t', 'Bearer t']);
+    expect(files.read('runs')).toBe('\n');
+  });
+
+  it('read again runs its new plugin again if that hangs', async () => {
+    const credentials = await access('', 'token: one');
+    const pid = files.path('pid');
+    const script = `[ -e ${pid} ] || { echo $$ >${pid}; exec sleep 60; }; echo '{ "status": { "token": "t" } }'`;
+    const exec = JSON.stringify({ command: 'sh', args: ['-c', script] });
+    files.write(
+      'config',
+      files.read('config').replace('token: one', () => `exec: ${exec}`),
+    );
+    const first = credentials.authorization(true);
+    await expect.poll(() => existsSync(pid) && files.read('pid')).toMatch(/\n$/);
+    now += 31_000;
+    expect(await credentials.authorization(true)).toBe('Bearer t');
+    process.kill(Number(files.read('pid')));
+    await expect(first).rejects.toThrow(/failed with SIGTERM;/);
+  });
+
+  it('read again gives credentials of its own context, and only for the same server', async () => {
+    const credentials = await access('', 'token: one');
+    const other = files.read('config').replace('token: one', 'token: two');
+    files.write('config', other.replace('10.0.0.1', '10.0.0.2'));
+    expect(await credentials.authorization(true)).toBe('Bearer one');
+    files.write('config', other.replace('current-context: here', 'current-context: there'));
+    expect(await credentials.authorization(true)).toBe('Bearer two');
+  });
+
+  it('reads certificates again when they are old or refused, and keeps them until all fits', async () => {
+    const [one, two] = await clientCertificates();
+    files.write('tls.crt', one.certificate);
+    files.write('tls.key', one.key);
+    const credentials = await access('', 'client-certificate: tls.crt, client-key: tls.key');
+    const { tls } = credentials;
+    const later = (): ClusterAccess['tls'] => {
+      now += 31_000;
+      return credentials.tls;
+    };
+    expect(later()).toBe(tls);
+    files.write('tls.crt', two.certificate);
+    expect(later()).toBe(tls);
+    files.write('tls.key', two.key);
+    expect(credentials.tls).toBe(tls);
+    await credentials.authorization(true);
+    expect(credentials.tls.cert?.toString()).toBe(two.certificate);
+    files.write('tls.crt', one.certificate);
+    files.write('tls.key', one.key);
+    expect(later()).toEqual(tls);
+  });
+
+  it('takes data before files, which are relative to it, and the settings of TLS', async () => {
+    files.write('ca.crt', 'from the file');
+    const file =
+      ', tls-server-name: name, insecure-skip-tls-verify: true, certificate-authority: ca.crt';
+    const options = { servername: 'name', rejectUnauthorized: false };
+    expect((await access(file, '')).tls).toEqual({ ca: Buffer.from('from the file'), ...options });
+    const data = `${file}, certificate-authority-data: ZGF0YQ==`;
+    expect((await access(data, '')).tls).toEqual({ ca: Buffer.from('data'), ...options });
+  });
+
+  it('impersonates', async () => {
+    const { headers } = await access(
+      '',
+      'token: t, as: jane, as-uid: "1", as-groups: [a, b], as-user-extra: { Scopes/x: [y] }',
+    );
+    expect(headers).toEqual({
+      'impersonate-user': 'jane',
+      'impersonate-uid': '1',
+      'impersonate-group': ['a', 'b'],
+      'impersonate-extra-scopes%2fx': ['y'],
+    });
+  });
+
+  it('goes through a proxy', async () => {
+    const proxied = await access(', proxy-url: http://proxy:3128', '');
+    expect(proxied).toHaveProperty('agent');
+    expect(await access('', '')).not.toHaveProperty('agent');
+  });
+});
+
+describe('the server of a kubeconfig', () => {
+  it.each([
+    ['HTTPS://10.0.0.1', 'https://10.0.0.1', 'Bearer t'],
+    ['https://10.0.0.1/k8s', 'https://10.0.0.1/k8s', 'Bearer t'],
+    ['localhost:8080', 'http://localhost:8080', undefined],
+    ['10.0.0.1:6443', 'http://10.0.0.1:6443', undefined],
+    ['"[fd00::1]:6443"', 'http://[fd00::1]:6443', undefined],
+  ])('%s is %s, and gets %s', async (written, server, authorization) => {
+    const credentials = await accessBy(kubeconfigFor(written));
+    expect(credentials.server).toBe(server);
+    expect(await credentials.authorization(false)).toBe(authorization);
+    expect(credentials.headers).toEqual({ 'impersonate-user': 'joe' });
+  });
+
+  it.each(['ftp://10.0.0.1', '10.0.0.1:6443/k8s', 'https://'])('is not %s', async (written) => {
+    await expect(accessBy(kubeconfigFor(written))).rejects.toThrow(
+      /is not an http or https address/,
+    );
+  });
+
+  it.each([
+    'token: secret',
+    'tokenFile: /missing',
+    'username: jane, password: secret',
+    'exec: { command: /missing }',
+  ])('gets nothing of { %s } without TLS, but whom to impersonate', async (user) => {
+    const credentials = await accessBy(kubeconfigFor('http://10.0.0.1', user));
+    expect(await credentials.authorization(false)).toBeUndefined();
+    expect(credentials.headers).toEqual({ 'impersonate-user': 'joe' });
+  });
+
+  function kubeconfigFor(server: string, user = 'token: t'): string {
+    return `{ current-context: a, contexts: [{ name: a, context: { cluster: c, user: u } }],
+      clusters: [{ name: c, cluster: { server: ${server} } }],
+      users: [{ name: u, user: { ${user}, as: joe } }] }`;
+  }
+});
+
+it('several kubeconfigs are merged, and of two entries of one name the first counts', () => {
+  const one = files.write(
+    'one',
+    `{ contexts: [{ name: a, context: { cluster: c, user: u } }],
+         clusters: [{ name: c, cluster: { server: 'https://one' } }] }`,
+  );
+  const two = files.write(
+    'two',
+    `{ current-context: a,
+         users: [{ name: u, user: { client-key: two.key } }],
+         clusters: [{ name: c, cluster: { server: 'https://two' } }] }`,
+  );
+  vi.stubEnv('KUBECONFIG', [one, files.path('missing'), two].join(delimiter));
+  expect(readKubeconfig(undefined, undefined)).toMatchObject({
+    context: 'a',
+    cluster: { server: 'https://one' },
+    user: { keyFile: files.path('two.key') },
+  });
+});
+
+describe('what is wrong with a kubeconfig is told in one line, without its contents', () => {
+  it.each([
+    ['a: [', /is not YAML: .* in line \d+$/],
+    ['- a', /is not a kubeconfig/],
+    ['', /it has no current-context: set KUBECONFIG/],
+    ['current-context: x', /has no context x; it has: none/],
+    [
+      '{ current-context: a, contexts: [{ name: a, context: { cluster: c } }] }',
+      /context a names the cluster c, which is not there/,
+    ],
+    [
+      '{ current-context: a, contexts: [{ name: a, context: {} }] }',
+      /context a has no cluster with a server/,
+    ],
+  ])('%s', async (yaml, message) => {
+    await expect(accessBy(yaml)).rejects.toEqual(failure('CONFIGURATION', message));
+  });
+
+  it.each([
+    ['', 'client-certificate-data: Z2FyYmFnZQ==, client-key-data: eA=='],
+    ['', 'client-certificate: missing.crt'],
+    ['', 'tokenFile: missing'],
+    [', certificate-authority-data: DATA+OMITTED', ''],
+  ])('cluster { %s } user { %s }', async (cluster, user) => {
+    await expect(access(cluster, user)).rejects.toMatchObject({ code: 'CONFIGURATION' });
+  });
+
+  it('no file at all', () => {
+    expect(() => readKubeconfig(undefined, undefined)).toThrow(
+      /~\/\.kube\/config: there is no .*'npx leasehold dev'/,
+    );
+  });
+});

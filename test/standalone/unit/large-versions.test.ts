@@ -1,0 +1,75 @@
+import { mkdtempDisposable, readFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { loadState, StateFile } from '../../../src/testing/api-server/state-file.ts';
+import { ApiServer, TestCluster, type ApiServerState } from '../../../src/testing/index.ts';
+import { LARGE_VERSION } from '../../../harness/cluster/large-version.ts';
+import { LEASES, Served } from './api-server-served.ts';
+
+describe('the embedded API server at a 19-digit resourceVersion', () => {
+  const options = { initialResourceVersion: LARGE_VERSION };
+
+  it('resumes a watch at exactly the given version', () => {
+    const served = new Served(options);
+    const [, second, third] = ['a', 'b', 'c'].map((name) => served.create(name).metadata);
+    const { events } = served.watch(`resourceVersion=${second?.resourceVersion ?? ''}`);
+    expect(events.map(({ object }) => object.metadata.resourceVersion)).toEqual([
+      third?.resourceVersion,
+    ]);
+    expect(BigInt(third?.resourceVersion ?? 0)).toBeGreaterThan(LARGE_VERSION);
+  });
+
+  it('continues a list at exactly the version of its first page', () => {
+    const served = new Served(options);
+    for (const name of ['a', 'b']) served.create(name);
+    const first = served.send('GET', `${LEASES}?limit=1`).body.metadata;
+    served.create('c');
+    const rest = served.send('GET', `${LEASES}?continue=${first.continue ?? ''}`).body;
+    expect(rest.metadata.resourceVersion).toBe(first.resourceVersion);
+    expect(rest.items?.map(({ metadata }) => metadata.name)).toEqual(['b']);
+  });
+
+  it('saves its exact version as JSON, and never goes back to a lower one', async () => {
+    await using first = await ApiServer.start(options);
+    const state = JSON.parse(JSON.stringify(first.state())) as ApiServerState;
+    await using second = await ApiServer.start({ state, initialResourceVersion: 5n });
+    expect(second.handler.store.version).toBe(first.handler.store.version);
+  });
+
+  it.each([
+    [1n, 1],
+    [LARGE_VERSION, 2],
+  ])('writes the state file of version %s in format %i, and reads it', async (version, format) => {
+    await using directory = await mkdtempDisposable(join(tmpdir(), 'leasehold-state-'));
+    const path = join(directory.path, 'state.json');
+    await using first = await ApiServer.start({ initialResourceVersion: version });
+    const file = new StateFile(path, () => first.state(), console.error);
+    file.touch();
+    await file.save();
+    expect(JSON.parse(await readFile(path, 'utf8'))).toMatchObject({ format });
+    await using second = await ApiServer.start({ state: await loadState(path) });
+    expect(second.handler.store.version).toBe(first.handler.store.version + 1_000n);
+  });
+});
+
+describe('TestCluster with initialResourceVersion', () => {
+  it('hands out increasing tokens that exceed 64 bits', async () => {
+    await using cluster = new TestCluster({ initialResourceVersion: String(LARGE_VERSION) });
+    const [first, second] = [cluster.process('first'), cluster.process('second')];
+    const held = await first.leasehold.lock('invoices').acquire();
+    const next = second.leasehold.lock('invoices').acquire();
+    first.crash();
+    expect(held.fence).toBeGreaterThan(2n ** 64n);
+    expect((await cluster.settled(next)).fence).toBeGreaterThan(held.fence);
+  });
+
+  it.each(['', '0', '-1', '1e18', '0x10', 2n ** 63n])('rejects %o', (initialResourceVersion) => {
+    expect(() => new TestCluster({ initialResourceVersion })).toThrow(/an integer from 1 to/);
+  });
+
+  it('rejects a number that has lost digits', () => {
+    const initialResourceVersion = Number(LARGE_VERSION) as unknown as bigint;
+    expect(() => new TestCluster({ initialResourceVersion })).toThrow(/a bigint or a string/);
+  });
+});

@@ -1,0 +1,241 @@
+import { beforeEach, describe, expect, it } from 'vitest';
+import { leaseApi } from '../../../src/kube/lease/lease-api.ts';
+import { LeaseView } from '../../../src/kube/lease/lease-view.ts';
+import type { Outcome } from '../../../src/kube/outcome.ts';
+import { StandInReads } from '../../../src/kube/lease/stand-in-reads.ts';
+import type { KubeRequest, Requests } from '../../../src/kube/transport/transport.ts';
+import type { WatchStream } from '../../../src/kube/informer/watch-stream.ts';
+import { DirectRequests } from '../../../src/testing/virtual/direct-requests.ts';
+import { Host } from '../../../src/testing/virtual/host.ts';
+import { VirtualStream } from '../../../src/testing/virtual/stream.ts';
+import { done, notFound, unknown } from '../sim/world/answers.ts';
+import { Served } from './api-server-served.ts';
+
+/** The requests of a client, noted on their way to the embedded API server. */
+class Noted implements Requests {
+  readonly all: string[] = [];
+  /** What becomes of the next requests, in their order, in place of what the server answers. */
+  readonly instead: (() => Promise<Outcome<WatchStream>> | undefined)[] = [];
+  readonly #requests: DirectRequests;
+
+  constructor(served: Served, host: Host) {
+    this.#requests = new DirectRequests(served.handler, host, served.token);
+  }
+
+  request<T>(request: KubeRequest): Promise<Outcome<T>> {
+    this.all.push(request.method);
+    const instead = this.instead.shift()?.() as Promise<Outcome<T>> | undefined;
+    return instead ?? this.#requests.request<T>(request);
+  }
+
+  openWatch(...given: Parameters<Requests['openWatch']>): Promise<Outcome<WatchStream>> {
+    const { sendInitialEvents, allowWatchBookmarks } = given[1];
+    const way = sendInitialEvents ? 'list' : allowWatchBookmarks ? 'bookmarks' : 'plain';
+    this.all.push(`watch ${way}`);
+    return this.instead.shift()?.() ?? this.#requests.openWatch(...given);
+  }
+
+  close(): void {
+    this.#requests.close();
+  }
+
+  breakWatches(): void {
+    this.#requests.breakWatches();
+  }
+}
+
+let served: Served;
+let host: Host;
+let noted: Noted;
+let view: LeaseView;
+
+beforeEach(() => {
+  served = new Served();
+  host = new Host(served.time);
+  noted = new Noted(served, host);
+  view = viewOf('a');
+  return () => view.stopWatch();
+});
+
+const parts = () => ({ clock: host, random: () => 0 });
+
+function viewOf(name: string, api = leaseApi(noted, 'default', 5_000)): LeaseView {
+  return new LeaseView(api, name, parts());
+}
+
+const missing = () => Promise.resolve(notFound('a'));
+const reset = () => Promise.resolve(unknown('read ECONNRESET'));
+
+describe('the way in which a watch begins', () => {
+  it.each([
+    ['no-watch-list', ['watch list', 'watch bookmarks', 'GET']],
+    ['no-watch-progress', ['watch list', 'watch bookmarks', 'GET', 'watch plain', 'GET']],
+  ] as const)(
+    'is one that the server knows (%s), and no other is tried for a while',
+    async (dialect, first) => {
+      served.create('a');
+      served.handler.watchDialect = dialect;
+      const api = leaseApi(noted, 'default', 5_000);
+      const before = viewOf('a', api);
+      before.startWatch();
+      await served.time.advance(0);
+      expect(before.synced).toBe(true);
+      expect(noted.all).toEqual(first);
+      const next = viewOf('a', api);
+      next.startWatch();
+      await served.time.advance(0);
+      expect(next.synced).toBe(true);
+      expect(noted.all).toEqual([...first, ...first.slice(-2)]);
+      // Upgraded in the meantime.
+      served.handler.watchDialect = 'full';
+      await served.time.advance(600_000);
+      const last = viewOf('a', api);
+      last.startWatch();
+      await served.time.advance(0);
+      expect(noted.all.at(-1)).toBe('watch list');
+      for (const one of [before, next, last]) one.stopWatch();
+      expect(host.timers).toBe(0);
+    },
+  );
+
+  it('stays the same after a network failure', async () => {
+    served.create('a');
+    noted.instead.push(reset, reset);
+    view.startWatch();
+    await served.time.advance(1_000);
+    expect(view.synced).toBe(true);
+    expect(noted.all).toEqual(['watch list', 'watch list', 'watch list']);
+  });
+});
+
+describe('a watch that is behind', () => {
+  /** The next watch without a list tells what the test passes to the returned function. */
+  function watchByHand(): (type: string, version: number) => void {
+    served.handler.watchDialect = 'no-watch-list';
+    const old = new VirtualStream(() => undefined);
+    noted.instead.push(
+      () => undefined,
+      () => Promise.resolve(done(old, 0)),
+    );
+    return (type, version) => {
+      const object = { metadata: { name: 'a', uid: 'uid', resourceVersion: String(version) } };
+      old.push(`${JSON.stringify({ type, object })}\n`);
+    };
+  }
+
+  it('is not believed where it shows a Lease that a read has not found', async () => {
+    served.create('a');
+    served.handler.watchDialect = 'no-watch-list';
+    const seen: boolean[] = [];
+    view.subscribe(() => seen.push(view.state()?.lease !== undefined));
+    // The server's cache has not heard of the deletion yet.
+    noted.instead.push(
+      () => undefined,
+      () => undefined,
+      missing,
+      missing,
+    );
+    view.startWatch();
+    await served.time.advance(100);
+    expect(seen).toEqual([false]);
+    // It was made again since.
+    served.patch('a', { metadata: { labels: { x: 'y' } } });
+    await served.time.advance(100);
+    expect(seen).toEqual([false, true]);
+  });
+
+  it('that tells of hundreds of old events at once is checked by a read or two', async () => {
+    const tell = watchByHand();
+    view.startWatch();
+    await served.time.advance(100);
+    noted.all.length = 0;
+    for (let version = 1; version <= 300; version += 1) tell('MODIFIED', version);
+    await served.time.advance(100);
+    expect(noted.all).toEqual(['GET', 'GET']);
+  });
+
+  it('is not believed either when it has told of a deletion before', async () => {
+    const tell = watchByHand();
+    noted.instead.push(missing, missing);
+    const seen: boolean[] = [];
+    view.subscribe(() => seen.push(view.state()?.lease !== undefined));
+    view.startWatch();
+    await served.time.advance(100);
+    tell('DELETED', 3);
+    await served.time.advance(100);
+    tell('ADDED', 4);
+    await served.time.advance(100);
+    expect(seen).not.toContain(true);
+  });
+
+  it('is heard first by a process that stood still, before it reads', () => {
+    let due = (): void => undefined;
+    let reads = 0;
+    const clock = {
+      ...{ now: () => 0, wall: () => 0 },
+      schedule: (_: number, task: () => void) => {
+        due = task;
+        return () => (due = () => undefined);
+      },
+    };
+    const standIn = new StandInReads(clock, () => {
+      reads += 1;
+      return new Promise(() => undefined);
+    });
+    standIn.owed(true);
+    // Late: timers come before what has arrived.
+    due();
+    standIn.settled();
+    due();
+    expect(reads).toBe(0);
+  });
+});
+
+it.each([
+  ['no-watch-list', 0, 0],
+  ['no-watch-progress', 0, 0],
+  ['no-watch-list', 1, 0],
+  ['no-watch-list', 9, 3],
+] as const)(
+  'a missing Lease is read only while its watch is silent (%s, %i silent connections)',
+  async (dialect, silent, reads) => {
+    served.handler.watchDialect = dialect;
+    const open = noted.openWatch.bind(noted);
+    let left: number = silent;
+    noted.openWatch = (...given) => {
+      if (given[1].sendInitialEvents || (left -= 1) < 0) return open(...given);
+      const body = new VirtualStream(() => undefined);
+      return Promise.resolve({ kind: 'done', body, serverTime: 0 });
+    };
+    view.startWatch();
+    for (let step = 0; step < 5; step += 1) {
+      // The server sends bookmarks only if some Lease has changed.
+      served.create(`other-${String(step)}`);
+      noted.all.length = 0;
+      await served.time.advance(45_000);
+    }
+    expect(Math.min(noted.all.length, 3)).toBe(reads);
+  },
+);
+
+it.each([
+  ['full', 0, 100_000],
+  ['no-watch-progress', 3, 420_000],
+] as const)(
+  'a dead connection is replaced within minutes, which is no trouble (%s)',
+  async (dialect, after, most) => {
+    served.create('a');
+    served.handler.watchDialect = dialect;
+    const dead = new VirtualStream(() => undefined);
+    for (let count = 0; count < after; count += 1) noted.instead.push(() => undefined);
+    noted.instead.push(() => Promise.resolve({ kind: 'done', body: dead, serverTime: 0 }));
+    view.startWatch();
+    await served.time.advance(0);
+    const way = noted.all.findLast((request) => request.startsWith('watch'));
+    noted.all.length = 0;
+    await served.time.advance(most);
+    expect(noted.all.filter((request) => request.startsWith('watch'))).toEqual([way]);
+    expect(view.synced).toBe(true);
+    expect(view.trouble).toBeUndefined();
+  },
+);

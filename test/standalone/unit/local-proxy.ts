@@ -1,0 +1,98 @@
+import { once } from 'node:events';
+import {
+  createServer as createHttpServer,
+  type IncomingMessage,
+  type Server as HttpServer,
+} from 'node:http';
+import { createServer as createHttpsServer } from 'node:https';
+import { connect, createServer, type Server, type Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
+import type { KeyPair } from '../../../harness/cluster/certificates.ts';
+import { listening } from './local-server.ts';
+
+/** A proxy on this machine until the test is over. It takes every name and address for this machine. */
+export interface LocalProxy {
+  readonly port: number;
+  /** The servers that it was asked for, such as `api.example:6443`. */
+  readonly asked: string[];
+  /** The credentials that it was given. */
+  readonly credentials: string[];
+  /** Ends all tunnels. */
+  cut(): void;
+}
+
+/**
+ * Answers `CONNECT`.
+ *
+ * @param options.certificate - makes it an https proxy
+ * @param options.status - what it answers
+ */
+export async function httpProxy({
+  certificate,
+  status = 200,
+}: { certificate?: KeyPair; status?: number | 'none' } = {}): Promise<LocalProxy> {
+  const server: HttpServer = certificate
+    ? createHttpsServer({ cert: certificate.certificate, key: certificate.key })
+    : createHttpServer();
+  return started(server, (proxy) => {
+    server.on('connect', ({ url = '', headers }: IncomingMessage, client: Duplex) => {
+      proxy.asked.push(url);
+      proxy.credentials.push(headers['proxy-authorization'] ?? '');
+      if (status === 'none') return;
+      if (status !== 200) {
+        client.end(`HTTP/1.1 ${String(status)} No\r\n\r\n`);
+        return;
+      }
+      client.write('HTTP/1.1 200 OK\r\n\r\n');
+      join(client, Number(url.split(':').at(-1)));
+    });
+  });
+}
+
+/** Speaks SOCKS 5, with or without a password. */
+export async function socksProxy(): Promise<LocalProxy> {
+  const server = createServer();
+  return started(server, (proxy) => {
+    server.on('connection', (client) => void serveSocks(client, proxy).catch(() => undefined));
+  });
+}
+
+async function serveSocks(client: Socket, proxy: LocalProxy): Promise<void> {
+  const next = async (): Promise<Buffer> => ((await once(client, 'data')) as [Buffer])[0];
+  const methods = (await next()).subarray(2);
+  const hasPassword = methods.includes(2);
+  client.write(Buffer.from([5, hasPassword ? 2 : 0]));
+  if (hasPassword) {
+    const given = await next();
+    const password = 2 + given.readUInt8(1);
+    proxy.credentials.push(
+      `${given.toString('utf8', 2, password)}:${given.toString('utf8', password + 1)}`,
+    );
+    client.write(Buffer.from([1, 0]));
+  }
+  const request = await next();
+  const end = request.length - 2;
+  const address = request.subarray(4, end);
+  // By name, or by the 4 bytes of an IPv4 address.
+  const host = request.readUInt8(3) === 3 ? address.toString('utf8', 1) : [...address].join('.');
+  const port = request.readUInt16BE(end);
+  proxy.asked.push(`${host}:${String(port)}`);
+  client.write(Buffer.from([5, 0, 0, 1, 0, 0, 0, 0, 0, 0]));
+  join(client, port);
+}
+
+function join(client: Duplex, port: number): void {
+  const server = connect(port, '127.0.0.1');
+  client.pipe(server).pipe(client);
+  client.on('error', () => undefined);
+  client.on('close', () => server.destroy());
+  server.on('error', () => client.destroy());
+}
+
+async function started(server: Server, serve: (proxy: LocalProxy) => void): Promise<LocalProxy> {
+  const { port, sockets } = await listening(server);
+  const cut = (): void => sockets.forEach((socket) => socket.destroy());
+  const proxy: LocalProxy = { port, asked: [], credentials: [], cut };
+  serve(proxy);
+  return proxy;
+}

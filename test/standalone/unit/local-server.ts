@@ -1,0 +1,69 @@
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import type { AddressInfo, Server, Socket } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { onTestFinished } from 'vitest';
+import { systemClock } from '../../../src/kube/system-clock.ts';
+import type { ClusterAccess } from '../../../src/kube/transport/sockets.ts';
+import { Transport } from '../../../src/kube/transport/transport.ts';
+
+export type TestFiles = ReturnType<typeof filesForTest>;
+
+/** The files of a new directory, until the test is over. */
+export function filesForTest() {
+  const directory = mkdtempSync(join(tmpdir(), 'leasehold-test-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const path = (name = ''): string => join(directory, name);
+  return {
+    path,
+    read: (name: string): string => readFileSync(path(name), 'utf8'),
+    /** Returns its path. */
+    write(name: string, text: string | Buffer): string {
+      writeFileSync(path(name), text);
+      return path(name);
+    },
+  };
+}
+
+/** Has the server listen on this machine until the test is over; resolves with its port. */
+export async function listen(server: Server): Promise<number> {
+  return (await listening(server)).port;
+}
+
+/** The same, with its open connections. */
+export async function listening(server: Server) {
+  const sockets = new Set<Socket>();
+  server.on('connection', (socket) => {
+    sockets.add(socket);
+    socket.on('error', () => undefined);
+    socket.once('close', () => sockets.delete(socket));
+  });
+  server.listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  onTestFinished(() => {
+    for (const socket of sockets) socket.destroy();
+    server.close();
+  });
+  return { port: (server.address() as AddressInfo).port, sockets };
+}
+
+/** Without a port it is to one where nobody listens. */
+export function accessTo(port = 1, settings: Partial<ClusterAccess> = {}): ClusterAccess {
+  const server = `http://127.0.0.1:${String(port)}`;
+  const whole = { server, namespace: 'default', source: 'a test', tls: {} };
+  // Settings may change: getters stay getters.
+  const changing = Object.getOwnPropertyDescriptors(settings);
+  return Object.defineProperties({ ...whole, authorization: () => undefined }, changing);
+}
+
+/** Closed when the test is over. */
+export function transportTo(
+  port?: number,
+  settings?: Partial<ClusterAccess>,
+  clock = systemClock(),
+): Transport {
+  const transport = new Transport(accessTo(port, settings), clock);
+  onTestFinished(() => transport.close());
+  return transport;
+}

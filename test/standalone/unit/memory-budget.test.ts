@@ -1,0 +1,39 @@
+import { describe, expect, it } from 'vitest';
+import { memoryLimitOf } from '../../../src/cli/lock-server/memory-limit.ts';
+import { MemoryBudget } from '../../../src/lock-server/server/memory-budget.ts';
+import { readPage } from '../../../harness/docs/tables.ts';
+
+const MIB = 2 ** 20;
+
+describe('the memory limit of a lock server', () => {
+  it('is that of the flag, or else that of the container', () => {
+    expect(memoryLimitOf('1.5Gi', 512 * MIB)).toBe(1_536 * MIB);
+    expect(memoryLimitOf('500M', 0)).toBe(5e8);
+    expect(memoryLimitOf(undefined, 512 * MIB)).toBe(512 * MIB);
+    expect(memoryLimitOf(undefined, 0)).toBe(Infinity);
+  });
+
+  it.for(['', '512', '512m', '0Mi', '-1Gi', '1 Gi'])('cannot be "%s"', (flag) => {
+    expect(() => memoryLimitOf(flag)).toThrow(/^--memory-limit must be an amount such as 512Mi/);
+  });
+
+  it.for([160, 256, 512, 800, 1_024, 4_096])('of %d MiB is enough for all sockets', (mebibytes) => {
+    const { maxSockets } = new MemoryBudget(mebibytes * MIB);
+    // A server with 10,000 clients was measured at 800 MiB, of which an idle one needs 100.
+    expect(100 + (maxSockets * 700) / 10_000).toBeLessThan(mebibytes);
+  });
+
+  it('allows some connections however low it is, and 10,000 however high', () => {
+    expect(new MemoryBudget(64 * MIB).maxConnections).toBeGreaterThan(100);
+    expect(new MemoryBudget().maxConnections).toBe(10_000);
+  });
+
+  it('of the chart allows the number of clients that the docs name', () => {
+    const values = readPage('charts/leasehold/files/lock-server.yaml');
+    const [, limit] = /limits:\s+memory: (\S+)/.exec(values) ?? [];
+    const clients = new MemoryBudget(memoryLimitOf(limit ?? '')).maxConnections;
+    for (const page of ['docs/sizing.md', 'docs/lock-server.md']) {
+      expect(readPage(page)).toContain(clients.toLocaleString('en'));
+    }
+  });
+});

@@ -1,0 +1,32 @@
+import 'reflect-metadata';
+import { Injectable } from '@nestjs/common';
+import { Test } from '@nestjs/testing';
+import { describe } from 'vitest';
+import { currentHold, LeaseholdModule, Locked } from '../../../src/adapters/nestjs/index.ts';
+import type { Held } from '../../../src/index.ts';
+import { testGuarantees } from '../contract/guarantees.ts';
+import {
+  LOCK,
+  VirtualEnvironment,
+  type EntryPoint,
+  type Work,
+} from '../contract/virtual-environment.ts';
+
+@Injectable()
+class Invoices {
+  @Locked(LOCK)
+  async send(work: Work): Promise<void> {
+    await work(currentHold() as Held);
+  }
+}
+
+const decorated: EntryPoint = async (leasehold) => {
+  const imports = [LeaseholdModule.forClient(leasehold)];
+  const app = await Test.createTestingModule({ imports, providers: [Invoices] }).compile();
+  await app.init();
+  return { run: (work) => app.get(Invoices).send(work), shutDown: () => app.close() };
+};
+
+describe('@Locked', () => {
+  testGuarantees(() => VirtualEnvironment.create(decorated));
+});

@@ -1,0 +1,299 @@
+import { beforeEach, describe, expect, it } from 'vitest';
+import { DELETION_COST } from '../../../src/operator/observed-pod.ts';
+import { microTime } from '../../../src/protocol/lease.ts';
+import type { Report } from '../../../src/operator/report.ts';
+import { done, unknown } from '../sim/world/answers.ts';
+import {
+  OperatorWorld,
+  failures,
+  ledLease,
+  type TestOperator,
+  intercept,
+} from './operator-world.ts';
+
+const SOON_MS = 1_000;
+const ENABLED = { metadata: { labels: { 'leasehold.dev/leader-label': 'enabled' } } };
+const LEADER = 'leasehold.dev/leader';
+
+let world: OperatorWorld;
+/** The Pods that each Service leads to, by uid; the embedded API server keeps no EndpointSlices. */
+let endpoints: Map<string, { uid: string; ready: boolean; serving?: boolean }[]>;
+
+beforeEach(() => {
+  world = new OperatorWorld();
+  endpoints = new Map();
+});
+
+function operator(): TestOperator {
+  const one = world.operator({ leaderLabel: true });
+  intercept(one.requests, async (request, send) => {
+    if (!request.path.endsWith('/endpointslices')) return send();
+    const service = request.query?.labelSelector?.split('=')[1] ?? '';
+    const pods = endpoints.get(service) ?? [];
+    const slice = {
+      metadata: {},
+      endpoints: pods.map(({ uid, ...conditions }) => ({ conditions, targetRef: { uid } })),
+    };
+    const body = { metadata: { resourceVersion: '1' }, items: [slice] };
+    return done(body as never, 0);
+  });
+  return one;
+}
+
+function leading(): TestOperator {
+  const one = operator();
+  one.lead();
+  return one;
+}
+
+/** A Pod that leads the election `web`, and one that stands. */
+async function leaderAndStandby() {
+  const [leader, standby] = [await world.pod('web-0'), await world.pod('web-1')];
+  await world.time.settled(leader.leasehold.election('web').acquire());
+  await world.patchLease('web', ENABLED);
+  void standby.leasehold
+    .election('web')
+    .acquire()
+    .catch(() => undefined);
+  await world.time.advance(SOON_MS);
+  return { leader, standby };
+}
+
+/** The leader has resigned, while the Service of leaders leads to it. */
+async function resigned(conditions: { ready: boolean; serving?: boolean } = { ready: true }) {
+  const pods = await leaderAndStandby();
+  await world.createService('leader', { app: 'web', [LEADER]: 'web' });
+  endpoints.set('leader', [{ uid: pods.leader.uid, ...conditions }]);
+  await pods.leader.leasehold.election('web').resign();
+  return pods;
+}
+
+/** The labels of Pods that lead, after so many milliseconds. */
+async function labelsAfter(duration: number): Promise<Record<string, string>> {
+  await world.time.advance(duration);
+  return world.leaderLabels();
+}
+
+const changes = (reports: readonly Report[]): string[] =>
+  reports
+    .filter((report) => report.type === 'leader-label')
+    .map(({ change, pod, election }) => `${change} ${election} ${pod}`);
+
+describe('the label of a leader', () => {
+  it('is on its Pod, with a deletion cost, and goes with the lead from one to the next', async () => {
+    const { reports } = leading();
+    const { leader, standby } = await leaderAndStandby();
+    expect(world.leaderLabels()).toEqual({ 'web-0': 'web' });
+    // Its Pod is replaced last.
+    expect(world.deletionCosts()).toEqual({ 'web-0': '1000' });
+    await leader.leasehold.election('web').resign();
+    expect(await labelsAfter(SOON_MS)).toEqual({ 'web-1': 'web' });
+    expect(world.deletionCosts()).toEqual({ 'web-1': '1000' });
+    expect(changes(reports)).toEqual(['set web web-0', 'set web web-1', 'removed web web-0']);
+    await world.time.advance(120_000);
+    expect(changes(reports)).toHaveLength(3);
+    expect(failures(reports)).toEqual([]);
+    await standby.leasehold.election('web').resign();
+    await world.time.advance(10_000);
+    expect(world.deletionCosts()).toEqual({});
+  });
+
+  it('leaves alone the deletion cost that somebody else has given a Pod', async () => {
+    leading();
+    const leader = await world.pod('web-0');
+    await world.editPod('web-0', { annotations: { [DELETION_COST]: '1000' } });
+    await world.time.settled(leader.leasehold.election('web', { leaderLabel: true }).acquire());
+    expect(await labelsAfter(SOON_MS)).toEqual({ 'web-0': 'web' });
+    await leader.leasehold.election('web').resign();
+    expect(await labelsAfter(10_000)).toEqual({});
+    expect(world.deletionCosts()).toEqual({ 'web-0': '1000' });
+  });
+
+  it('needs nothing but an option of the library, in a Lease that others made, too', async () => {
+    leading();
+    const [first, second] = [await world.pod('web-0'), await world.pod('web-1')];
+    const options = { leaderLabel: true };
+    await world.time.settled(first.leasehold.election('web', options).acquire());
+    expect(await labelsAfter(SOON_MS)).toEqual({ 'web-0': 'web' });
+    await world.patchLease('web', { metadata: { labels: { 'leasehold.dev/leader-label': null } } });
+    await first.leasehold.election('web').resign();
+    await world.time.settled(second.leasehold.election('web', options).acquire());
+    expect(await labelsAfter(SOON_MS)).toEqual({ 'web-1': 'web' });
+  });
+
+  it('stays with the leader that was until the new one can be reached', async () => {
+    const { reports } = leading();
+    await world.createService('all', { app: 'web' });
+    const { leader, standby } = await resigned();
+    expect(await labelsAfter(5_000)).toEqual({ 'web-0': 'web', 'web-1': 'web' });
+    endpoints.set('leader', [
+      { uid: leader.uid, ready: true },
+      { uid: standby.uid, ready: false },
+    ]);
+    expect(await labelsAfter(5_000)).toEqual({ 'web-0': 'web', 'web-1': 'web' });
+    endpoints.set('leader', [
+      { uid: leader.uid, ready: true },
+      { uid: standby.uid, ready: true },
+    ]);
+    expect(await labelsAfter(2_000)).toEqual({ 'web-1': 'web' });
+    expect(failures(reports)).toEqual([]);
+  });
+
+  it('stays with one that is being deleted, as long as it is all that serves', async () => {
+    leading();
+    const leaving = { ready: false, serving: true };
+    const { leader, standby } = await resigned(leaving);
+    expect(await labelsAfter(5_000)).toEqual({ 'web-0': 'web', 'web-1': 'web' });
+    endpoints.set('leader', [
+      { uid: leader.uid, ...leaving },
+      { uid: standby.uid, ready: true },
+    ]);
+    expect(await labelsAfter(2_000)).toEqual({ 'web-1': 'web' });
+  });
+
+  it('goes after half a minute from a leader that was, if the new one is not ready', async () => {
+    leading();
+    await resigned();
+    expect(await labelsAfter(29_000)).toEqual({ 'web-0': 'web', 'web-1': 'web' });
+    expect(await labelsAfter(4_000)).toEqual({ 'web-1': 'web' });
+  });
+
+  it('goes at once from a leader that no Service leads to', async () => {
+    leading();
+    await resigned({ ready: false });
+    expect(await labelsAfter(SOON_MS)).toEqual({ 'web-1': 'web' });
+  });
+
+  it('goes from a leader that renews no more, and comes back with it', async () => {
+    const { reports } = leading();
+    const leader = await world.pod('web-0');
+    await world.createLease(ledLease('web', 'web-0_1f9a3c21', ENABLED.metadata.labels));
+    expect(await labelsAfter(SOON_MS)).toEqual({ 'web-0': 'web' });
+    expect(await labelsAfter(13_000)).toEqual({ 'web-0': 'web' });
+    expect(await labelsAfter(8_000)).toEqual({});
+    const renewTime = microTime(leader.host.wall());
+    await world.patchLease('web', { spec: { renewTime } });
+    expect(await labelsAfter(SOON_MS)).toEqual({ 'web-0': 'web' });
+    expect(failures(reports)).toEqual([]);
+  });
+
+  it('stays while the operator does not hear of renewals', async () => {
+    const { host, requests } = leading();
+    await leaderAndStandby();
+    host.cut = true;
+    requests.breakWatches();
+    await world.time.advance(60_000);
+    host.cut = false;
+    expect(await labelsAfter(60_000)).toEqual({ 'web-0': 'web' });
+  });
+
+  it('goes when the Lease is deleted, or opted out', async () => {
+    leading();
+    await leaderAndStandby();
+    await world.patchLease('web', { metadata: { labels: { 'leasehold.dev/leader-label': null } } });
+    expect(await labelsAfter(SOON_MS)).toEqual({});
+  });
+
+  it('is taken from whoever else has it, and put back where it is missing', async () => {
+    const { reports } = leading();
+    const { leader, standby } = await leaderAndStandby();
+    await world.editPod(standby.name, { labels: { [LEADER]: 'web' } });
+    await world.editPod(leader.name, { labels: { [LEADER]: 'planted' } });
+    expect(await labelsAfter(SOON_MS)).toEqual({ 'web-0': 'web' });
+    await world.editPod(leader.name, { labels: { [LEADER]: null } });
+    expect(await labelsAfter(SOON_MS)).toEqual({ 'web-0': 'web' });
+    expect(failures(reports)).toEqual([]);
+  });
+
+  it('is written although the Pod changes meanwhile, and answers are lost', async () => {
+    const { reports, lead, requests } = operator();
+    let patches = 0;
+    intercept(requests, async (request, send) => {
+      if (request.method !== 'PATCH') return send();
+      patches += 1;
+      if (patches === 1) await world.editPod('web-0', { labels: { meanwhile: 'changed' } });
+      const outcome = await send();
+      return patches === 2 ? unknown('the answer was lost') : outcome;
+    });
+    lead();
+    await leaderAndStandby();
+    expect(await labelsAfter(5_000)).toEqual({ 'web-0': 'web' });
+    expect(patches).toBe(2);
+    expect(failures(reports)).toHaveLength(1);
+  });
+
+  it('is not written again and again while the operator does not hear of Pods', async () => {
+    const { requests } = leading();
+    const { leader } = await leaderAndStandby();
+    const open = requests.openWatch.bind(requests);
+    const heard = Promise.withResolvers<undefined>();
+    requests.openWatch = async (path, ...rest) => {
+      if (path === '/api/v1/pods') await heard.promise;
+      return open(path, ...rest);
+    };
+    requests.breakWatches();
+    let patches = 0;
+    intercept(requests, (request, send) => {
+      if (request.method === 'PATCH') patches += 1;
+      return send();
+    });
+    await world.editPod('web-1', { labels: { meanwhile: 'changed' } });
+    await leader.leasehold.election('web').resign();
+    await world.time.advance(60_000);
+    expect(patches).toBeLessThan(60);
+    heard.resolve(undefined);
+    expect(await labelsAfter(SOON_MS)).toEqual({ 'web-1': 'web' });
+  });
+
+  it('is left alone where an election is not opted in, and without --leader-label', async () => {
+    const without = world.leader();
+    await leaderAndStandby();
+    expect(world.leaderLabels()).toEqual({});
+    without.stop();
+    const { reports, lead } = operator();
+    await world.editPod('web-1', { labels: { [LEADER]: 'other' } });
+    lead();
+    expect(await labelsAfter(SOON_MS)).toEqual({ 'web-0': 'web', 'web-1': 'other' });
+    expect(changes(reports)).toEqual(['set web web-0']);
+  });
+});
+
+describe('another operator', () => {
+  it('goes on in the middle', async () => {
+    const first = leading();
+    const { standby } = await resigned();
+    await world.time.advance(2_000);
+    first.stop();
+    expect(world.leaderLabels()).toEqual({ 'web-0': 'web', 'web-1': 'web' });
+    const second = leading();
+    expect(await labelsAfter(2_000)).toEqual({ 'web-0': 'web', 'web-1': 'web' });
+    endpoints.set('leader', [{ uid: standby.uid, ready: true }]);
+    expect(await labelsAfter(2_000)).toEqual({ 'web-1': 'web' });
+    expect(changes(second.reports)).toEqual(['removed web web-0']);
+  });
+
+  it('takes away what is left of an election that went while nobody led', async () => {
+    const first = leading();
+    await leaderAndStandby();
+    first.stop();
+    await world.patchLease('web', { metadata: { labels: { 'leasehold.dev/leader-label': null } } });
+    leading();
+    expect(await labelsAfter(SOON_MS)).toEqual({});
+  });
+
+  it('does no harm at the same time', async () => {
+    const operators = [leading(), leading()];
+    const { leader, standby } = await leaderAndStandby();
+    for (const [from, to] of [
+      [leader, standby],
+      [standby, leader],
+      [leader, standby],
+    ] as const) {
+      await from.leasehold.election('web').resign();
+      const again = from.leasehold.election('web').acquire();
+      again.catch(() => undefined);
+      expect(await labelsAfter(5_000)).toEqual({ [to.name]: 'web' });
+    }
+    expect(operators.flatMap(({ reports }) => failures(reports))).toEqual([]);
+  });
+});

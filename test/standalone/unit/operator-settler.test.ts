@@ -1,0 +1,185 @@
+import { beforeEach, expect, it } from 'vitest';
+import { leaseApi } from '../../../src/kube/lease/lease-api.ts';
+import {
+  LockIndex,
+  indexedLock,
+  type IndexedLock,
+  type SessionRef,
+} from '../../../src/operator/lock-index.ts';
+import { MissingSessions } from '../../../src/operator/missing-sessions.ts';
+import type { Report } from '../../../src/operator/report.ts';
+import { Settler } from '../../../src/operator/settler.ts';
+import { DirectRequests } from '../../../src/testing/virtual/direct-requests.ts';
+import { Host } from '../../../src/testing/virtual/host.ts';
+import { unknown } from '../sim/world/answers.ts';
+import { entry } from './leases.ts';
+import { OperatorWorld, intercept } from './operator-world.ts';
+
+const session = (name: string): SessionRef => ({ namespace: 'default', name, uid: `uid-${name}` });
+
+let world: OperatorWorld;
+let requests: DirectRequests;
+let settler: Settler;
+let missing: MissingSessions;
+let lock: IndexedLock;
+let reports: Report[];
+
+/** The lock `invoices`, which `a` holds; `b` is next, and then `c`. */
+beforeEach(async () => {
+  world = new OperatorWorld();
+  const clock = new Host(world.time);
+  const token = world.handler.tokens.ofUser('operator', ['system:masters']);
+  requests = new DirectRequests(world.handler, clock, token);
+  const apiOf = (namespace: string): ReturnType<typeof leaseApi> =>
+    leaseApi(requests, namespace, 5_000);
+  const index = new LockIndex();
+  reports = [];
+  settler = new Settler({ apiOf, clock, index, report: (report) => reports.push(report) });
+  missing = new MissingSessions({ apiOf, clock, settler });
+  const annotations = {
+    'holder.leasehold.dev/a-1': entry('a'),
+    'queue.leasehold.dev/b-1': entry('b', { seen: 1 }),
+    'queue.leasehold.dev/c-1': entry('c', { seen: 2 }),
+  };
+  await world.createLock('invoices', annotations, { holderIdentity: 'a' });
+  const lease = world.lease('invoices');
+  const indexed = lease && indexedLock(lease);
+  if (!indexed) throw new Error('no lock');
+  lock = indexed;
+  index.written(lock);
+});
+
+const entries = (): string[] =>
+  Object.keys(world.lease('invoices')?.metadata.annotations ?? {}).sort();
+
+/** Does this while the next write is under way. */
+function duringNextWrite(act: () => void): void {
+  let isDone = false;
+  intercept(requests, (request, send) => {
+    if (request.method === 'PUT' && !isDone) {
+      isDone = true;
+      act();
+    }
+    return send();
+  });
+}
+
+it.each([
+  [
+    'dies',
+    () => {
+      settler.isDead(session('b'), undefined);
+      return settler.settleLocksOf(session('b'));
+    },
+  ],
+  ['is found missing', () => settler.drop(lock, ['b-1'])],
+])('settles once more for whoever %s while it grants him the lock', async (_, settleAgain) => {
+  let second: Promise<boolean> | undefined;
+  duringNextWrite(() => {
+    second = settleAgain();
+  });
+  settler.isDead(session('a'), undefined);
+  await world.time.settled(settler.settleLocksOf(session('a')));
+  expect(await world.time.settled(second ?? Promise.resolve(false))).toBe(true);
+  expect(entries()).toEqual(['holder.leasehold.dev/c-1']);
+});
+
+it('drops what is missing in one lock from no other one, where somebody may have its id', async () => {
+  const { annotations = {} } = world.lease('invoices')?.metadata ?? {};
+  await world.createLease({ metadata: { name: 'forged', annotations } });
+  settler.isDead(session('c'), undefined);
+  const dropping = settler.drop({ ...lock, name: 'forged' }, ['a-1']);
+  await world.time.settled(Promise.all([dropping, settler.settleLocksOf(session('c'))]));
+  expect(entries()).toEqual(['holder.leasehold.dev/a-1', 'queue.leasehold.dev/b-1']);
+});
+
+it('drops what reads have missed for its ttl and lock-delay, and tries again what it could not write', async () => {
+  const send = requests.request.bind(requests);
+  const held = { ...lock, holders: lock.holders.map((one) => ({ ...one, lockDelay: 10 })) };
+  const sweep = async (...answered: string[]): Promise<string[]> => {
+    requests.request = (request) =>
+      answered.includes(request.method) ? send(request) : Promise.resolve(unknown('cut', false));
+    const known = { isListed: ({ name }: SessionRef) => name !== 'a', ttlOf: () => 0 };
+    await world.time.settled(missing.drop([held], known));
+    await world.time.advance(10_000);
+    return entries();
+  };
+  const all = ['GET', 'PUT'];
+  for (const answered of [[], all, all, all, ['GET']]) {
+    expect(await sweep(...answered)).toContain('holder.leasehold.dev/a-1');
+  }
+  expect(await sweep(...all)).toEqual(['holder.leasehold.dev/b-1', 'queue.leasehold.dev/c-1']);
+});
+
+it('leaves a session its locks until it is revoked, but not its places in queues', async () => {
+  for (const name of ['a', 'b']) settler.isDying(session(name), undefined);
+  await world.time.settled(settler.settleLocksOf(session('a')));
+  expect(entries()).toEqual(['holder.leasehold.dev/a-1', 'queue.leasehold.dev/c-1']);
+});
+
+it('leaves a session what it has that lives again, as after a restore of etcd', async () => {
+  const create = (name: string, holderIdentity: string): Promise<unknown> =>
+    world.createLease({
+      metadata: { name, labels: { 'leasehold.dev/role': 'session' } },
+      spec: { holderIdentity, leaseDurationSeconds: 15 },
+    });
+  await create('lives', 'lives');
+  await create('blank', '');
+  const uidOf = (name: string): string => world.lease(name)?.metadata.uid ?? '';
+  for (const name of ['lives', 'blank']) {
+    settler.isDead({ namespace: 'default', name, uid: uidOf(name) }, undefined);
+  }
+  await world.time.advance(3_600_000);
+  const held = (name: string): string =>
+    `v=1 session=${name} uid=${uidOf(name)} ttl=15 mode=shared`;
+  await world.patchLease('invoices', {
+    metadata: {
+      annotations: {
+        'holder.leasehold.dev/a-1': null,
+        'holder.leasehold.dev/lives-1': held('lives'),
+        'holder.leasehold.dev/blank-1': held('blank'),
+      },
+    },
+  });
+  await world.time.settled(settler.settle(lock));
+  expect(entries()).toContain('holder.leasehold.dev/lives-1');
+  // A sweep finds the blank one again.
+  settler.isDead({ namespace: 'default', name: 'blank', uid: uidOf('blank') }, undefined);
+  await world.time.settled(settler.settle(lock));
+  expect(entries()).toEqual([
+    'holder.leasehold.dev/lives-1',
+    'queue.leasehold.dev/b-1',
+    'queue.leasehold.dev/c-1',
+  ]);
+  expect(settler.isKnownDead({ namespace: 'default', name: 'lives', uid: uidOf('lives') })).toBe(
+    false,
+  );
+});
+
+it('leaves a holder with a lock-delay in until that is over', async () => {
+  await world.patchLease('invoices', {
+    metadata: { annotations: { 'holder.leasehold.dev/a-1': entry('a', { delay: 30 }) } },
+  });
+  settler.isDead(session('a'), undefined);
+  await world.time.settled(settler.settleLocksOf(session('a')));
+  await world.time.advance(29_000);
+  await world.time.settled(settler.settleLocksOf(session('a')));
+  expect(entries()).toContain('holder.leasehold.dev/a-1');
+  await world.time.advance(1_000);
+  await world.time.settled(settler.settleLocksOf(session('a')));
+  expect(entries()).toEqual(['holder.leasehold.dev/b-1', 'queue.leasehold.dev/c-1']);
+});
+
+it('leaves alone what a newer version wrote, and does not tell of it', async () => {
+  const newer = entry('a', { v: 2 });
+  await world.patchLease('invoices', {
+    metadata: { annotations: { 'holder.leasehold.dev/a-1': newer } },
+  });
+  settler.isDead(session('a'), undefined);
+  await world.time.settled(settler.settleLocksOf(session('a')));
+  expect(entries()).toContain('holder.leasehold.dev/a-1');
+  expect(reports).toEqual([]);
+  const lease = world.lease('invoices');
+  const now = lease && indexedLock(lease);
+  expect(now && settler.concerns(now)).toBe(false);
+});

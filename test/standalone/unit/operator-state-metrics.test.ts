@@ -1,0 +1,168 @@
+import { beforeEach, describe, expect, it } from 'vitest';
+import { ServerMetrics } from '../../../src/cli/lock-server/metrics.ts';
+import { Metrics } from '../../../src/operator/metrics.ts';
+import { readPage } from '../../../harness/docs/tables.ts';
+import { refused } from '../sim/world/answers.ts';
+import { OperatorWorld, type TestOperator, intercept } from './operator-world.ts';
+
+const A_LOOK_MS = 16_000;
+/** 20 ttl of 15 s. */
+const STUCK_MS = 300_000;
+const A_SWEEP_MS = 331_000;
+
+let world: OperatorWorld;
+let leader: TestOperator;
+
+beforeEach(() => {
+  world = new OperatorWorld();
+  leader = world.leader();
+});
+
+describe('the metrics of what is there', () => {
+  const readMetrics = async ({ host, operator } = leader): Promise<(series: string) => number> => {
+    const metrics = new Metrics(host);
+    metrics.observe(operator);
+    const text = await metrics.registry.metrics();
+    return (series) => {
+      const line = text.split('\n').find((one) => one.startsWith(`${series} `));
+      return Number(line?.slice(series.length + 1));
+    };
+  };
+
+  it('count queues that do not move, by what they stand behind', async () => {
+    await world.holderAndWaiter(STUCK_MS + A_LOOK_MS);
+    const value = await readMetrics();
+    expect(
+      value('leasehold_stuck_waiters{namespace="default",lock_namespace="default",lock="held"}'),
+    ).toBe(1);
+  });
+
+  it('tell the longest trouble of a job, until its Lease changes', async () => {
+    const minutesAgo = (minutes: number): string =>
+      new Date(leader.host.wall() - minutes * 60_000).toISOString();
+    const job = (name: string, last: string): object => {
+      const annotations = {
+        'schedule.leasehold.dev/plan': '{"v":1,"everyMs":1000,"atMostMs":1000,"atLeastMs":0}',
+        'schedule.leasehold.dev/last': `{"v":1,"tick":"${last}","began":"${last}","process":"a","session":"a","outcome":"done"}`,
+      };
+      return { metadata: { name, labels: { 'leasehold.dev/role': 'state' }, annotations } };
+    };
+    const late = async (): Promise<number> => {
+      await world.time.advance(10);
+      const value = await readMetrics();
+      const labels = 'namespace="default",lock_namespace="default",trouble="late"';
+      return Math.round(value(`leasehold_job_trouble_seconds{${labels}}`) / 60);
+    };
+    await world.createLease(job('a', minutesAgo(30)));
+    await world.createLease(job('b', minutesAgo(50)));
+    await world.createLease(job('c', minutesAgo(0)));
+    expect(await late()).toBe(50);
+    await world.deleteLease('b');
+    expect(await late()).toBe(30);
+    // A Lease that is no job any more, and one that nobody can read.
+    await world.patchLease('c', job('c', 'garbled'));
+    await world.patchLease('a', {
+      metadata: { annotations: { 'schedule.leasehold.dev/plan': null } },
+    });
+    expect(await late()).toBeNaN();
+    await world.time.advance(600_000);
+    expect(await late()).toBe(10);
+    expect(leader.operator.locks.size).toBe(0);
+  });
+
+  it('begin at 0 for the waits of a namespace, before the first one ends', async () => {
+    const metrics = new Metrics(leader.host);
+    metrics.observe(leader.operator);
+    const { holder, next } = await world.holderAndWaiter();
+    const count = 'leasehold_lock_wait_seconds_count{namespace="default",lock_namespace="default"}';
+    expect(await metrics.registry.metrics()).toContain(`${count} 0\n`);
+    await world.time.settled(holder.leasehold.close());
+    await world.time.settled(next);
+    await world.time.advance(10);
+    expect(await metrics.registry.metrics()).toContain(`${count} 1\n`);
+  });
+
+  it('tell the age of the oldest session, as of the last sweep, and when that was', async () => {
+    const [silent, live] = [await world.pod('silent'), await world.pod('live')];
+    for (const { leasehold, name } of [silent, live]) {
+      await world.time.settled(leasehold.lock(name).acquire());
+    }
+    world.crash(silent);
+    await world.time.advance(A_SWEEP_MS);
+    const value = await readMetrics();
+    expect(value('leasehold_sessions{state="live"}')).toBe(1);
+    expect(value('leasehold_sessions{state="silent"}')).toBe(1);
+    expect(value('leasehold_oldest_session_age_seconds')).toBeGreaterThan(200);
+    const sweptAgo = leader.host.wall() / 1_000 - value('leasehold_sweep_timestamp_seconds');
+    expect(sweptAgo).toBeGreaterThanOrEqual(0);
+    expect(sweptAgo).toBeLessThan(A_SWEEP_MS / 1_000);
+  });
+
+  it('tell when the watches were heard, and their interruptions', async () => {
+    const resources = ['pods', 'leases'];
+    const at = (value: (series: string) => number): number[] =>
+      resources.map((resource) => {
+        return value(`leasehold_watch_heard_timestamp_seconds{resource="${resource}"}`);
+      });
+    const first = await readMetrics();
+    expect(Math.min(...at(first))).toBeGreaterThan(0);
+    leader.requests.breakWatches();
+    await world.time.advance(140_000);
+    const then = await readMetrics();
+    for (const resource of resources) {
+      expect(then(`leasehold_watch_lists_total{resource="${resource}"}`)).toBe(1);
+      expect(then(`leasehold_watch_interruptions_total{resource="${resource}"}`)).toBe(1);
+    }
+    // Nothing has happened since, but that the server has ended them in their time.
+    expect(Math.min(...at(then))).toBeGreaterThan(Math.max(...at(first)));
+  });
+
+  it('tell of no interruption where nothing happens', async () => {
+    const { host, reports } = leader;
+    const before = reports.length;
+    await world.time.advance(3_600_000);
+    const value = await readMetrics();
+    for (const resource of ['pods', 'leases']) {
+      expect(value(`leasehold_watch_lists_total{resource="${resource}"}`)).toBe(1);
+      expect(value(`leasehold_watch_interruptions_total{resource="${resource}"}`)).toBe(0);
+      const heardAt = value(`leasehold_watch_heard_timestamp_seconds{resource="${resource}"}`);
+      expect(host.wall() / 1_000 - heardAt).toBeLessThan(130);
+    }
+    expect(reports).toHaveLength(before);
+  });
+
+  it('tell when the others were heard after one of several namespaces was deleted', async () => {
+    const some = world.operator({ namespaces: ['default', 'gone'] });
+    await world.time.advance(10);
+    const { requests, host, reports } = some;
+    const open = requests.openWatch.bind(requests);
+    const forbidden = refused(403, 'Forbidden', 'its RoleBinding is gone');
+    const isGone = (path: string): boolean => path.includes('/namespaces/gone/');
+    intercept(requests, async (request, send) => (isGone(request.path) ? forbidden : send()));
+    requests.openWatch = async (path, ...rest) => (isGone(path) ? forbidden : open(path, ...rest));
+    requests.breakWatches();
+    await world.time.advance(3_600_000);
+    const value = await readMetrics(some);
+    for (const resource of ['pods', 'leases']) {
+      const heardAt = value(`leasehold_watch_heard_timestamp_seconds{resource="${resource}"}`);
+      expect(host.wall() / 1_000 - heardAt).toBeLessThan(130);
+    }
+    // An alert fires at 360 in an hour: half of that is still far from it.
+    expect(reports.length).toBeLessThan(180);
+  });
+});
+
+it('the docs have every metric of the operator and of lock servers with its labels, and no other', () => {
+  const metrics = new Metrics(leader.host);
+  metrics.observe(leader.operator);
+  const described = [metrics, new ServerMetrics('orders')].flatMap(({ registry }) =>
+    registry.getMetricsAsArray().map((metric) => {
+      const { name, labelNames = [] } = metric as { name: string; labelNames?: string[] };
+      return labelNames.length === 0 ? name : `${name} (${labelNames.join(', ')})`;
+    }),
+  );
+  const documented = readPage('docs/metrics.md').matchAll(/^\| `(leasehold_\w+)`( \(.*?\))? +\|/gm);
+  expect([...documented].map(([, name = '', labels = '']) => name + labels).toSorted()).toEqual(
+    described.filter((name) => name.startsWith('leasehold_')).toSorted(),
+  );
+});

@@ -1,0 +1,213 @@
+import { createServer } from 'node:http';
+import { Gauge, Registry } from 'prom-client';
+import { afterEach, describe, expect, it } from 'vitest';
+import { systemClock } from '../../../src/kube/system-clock.ts';
+import {
+  checkOperatorPermissions,
+  CountingTransport,
+} from '../../../src/operator/run-operator.ts';
+import { operatorLog, type Report } from '../../../src/operator/report.ts';
+import { Metrics } from '../../../src/operator/metrics.ts';
+import { serveProbes } from '../../../src/operator/probe-server.ts';
+import { done } from '../sim/world/answers.ts';
+import { accessTo, listen } from './local-server.ts';
+import {
+  Answering,
+  FORBIDDEN,
+  OK,
+  SESSION,
+  StandingClock,
+  doubtful,
+  labelled,
+  released,
+  revoked,
+  settled,
+} from './operator-telling-given.ts';
+import { failure, notingLogger } from './told.ts';
+
+describe('the metrics', () => {
+  it('count what is reported, and tell the time from the death to the next holder', async () => {
+    const metrics = new Metrics(new StandingClock());
+    const failed: Report = { type: 'failed', what: 'x', error: new Error('y') };
+    const labels = [labelled('set'), labelled('set'), labelled('removed')];
+    const reports = [revoked, settled, failed, doubtful, released, ...labels];
+    for (const report of reports) metrics.report(report);
+    metrics.countRequest('list', '200');
+    metrics.leads(true);
+    const text = await metrics.registry.metrics();
+    for (const series of [
+      'leasehold_reclaims_total{proof="container-terminated"} 1',
+      'leasehold_death_to_holder_seconds_sum 1',
+      'leasehold_reclaim_seconds_sum 0.02',
+      'leasehold_api_requests_total{verb="list",code="200"} 1',
+      'leasehold_failures_total 1',
+      'leasehold_operator_leader 1',
+      'leasehold_doubtful_deaths_total{why="end"} 1',
+      'leasehold_terms_released_total 1',
+      'leasehold_leader_label_writes_total{change="set"} 2',
+      'leasehold_leader_label_writes_total{change="removed"} 1',
+    ]) {
+      expect(text).toContain(`${series}\n`);
+    }
+  });
+
+  it('begin at 0 for all that is known in advance, so that an alert sees the first increase', async () => {
+    const text = await new Metrics(new StandingClock()).registry.metrics();
+    for (const series of [
+      'leasehold_locks_lost_total{how="stolen"}',
+      'leasehold_reclaims_total{proof="container-terminated"}',
+      'leasehold_reclaims_total{proof="silent"}',
+      'leasehold_doubtful_deaths_total{why="renewal"}',
+      'leasehold_leader_label_writes_total{change="set"}',
+    ]) {
+      expect(text).toContain(`${series} 0\n`);
+    }
+  });
+
+  it('leave out what the clocks of two machines make impossible', async () => {
+    const clock = new StandingClock();
+    clock.time = -60_000;
+    const metrics = new Metrics(clock);
+    metrics.report(settled);
+    expect(await metrics.registry.metrics()).toContain('leasehold_death_to_holder_seconds_count 0');
+  });
+
+  it('count requests as RBAC names them', async () => {
+    const codes = [200, 201, 409, 403, 503, 0, 200, 201, 403, 500];
+    const server = createServer((_, answer) => {
+      const code = codes.shift() ?? 200;
+      if (code === 0) answer.destroy();
+      else answer.writeHead(code).end('{ "kind": "Status" }');
+    });
+    const access = accessTo(await listen(server));
+    const counted: string[] = [];
+    const requests = new CountingTransport({ access, clock: systemClock() }, (verb, code) => {
+      counted.push(`${verb} ${code}`);
+    });
+    await requests.request({ method: 'GET', path: '/x', query: { limit: '500' } });
+    for (const method of ['POST', 'PUT', 'DELETE', 'POST', 'PATCH'] as const) {
+      await requests.request({ method, path: '/x' });
+    }
+    for (const status of [200, 201, 403, 500]) {
+      const opened = await requests.openWatch('/x', {}, 10_000, new AbortController().signal);
+      expect(opened.kind === 'done').toBe(status === 200);
+      if (opened.kind === 'done') opened.body.close();
+    }
+    expect(counted).toEqual([
+      'list 200',
+      'create 201',
+      'update 409',
+      'delete 403',
+      'create 503',
+      'patch none',
+      'watch 200',
+      'watch 201',
+      'watch 403',
+      'watch 500',
+    ]);
+    requests.close();
+  });
+});
+
+it('the log tells the proof of each death, each label, and the same trouble once a minute', () => {
+  const { logger, lines } = notingLogger();
+  const clock = new StandingClock();
+  const log = operatorLog(logger, clock);
+  log(revoked);
+  expect(lines.pop()).toMatchObject({
+    level: 'info',
+    fields: {
+      name: SESSION.name,
+      proof: {
+        containerID: 'containerd://one',
+        sessionStart: '2026-01-01T11:29:00.000Z',
+        finishedAt: '2026-01-01T11:30:00.000Z',
+      },
+    },
+  });
+  log(doubtful);
+  expect(lines.pop()).toMatchObject({
+    level: 'warn',
+    fields: {
+      lease: SESSION.name,
+      why: 'end',
+      proof: { finishedAt: '2026-01-01T11:30:00.000Z' },
+    },
+  });
+  log(released);
+  expect(lines.pop()).toMatchObject({
+    fields: { proof: { acquireTime: '2026-01-01T11:29:00.000Z' } },
+    message: 'released Lease controller for billing-0_x',
+  });
+  log(labelled('removed'));
+  expect(lines.pop()?.message).toBe("removed the label of web's leader on Pod web-0");
+  const trouble: Report = { type: 'failed', what: 'follow Pods', error: new Error('refused') };
+  for (let times = 0; times < 10; times += 1) log(trouble);
+  expect(lines).toHaveLength(1);
+  clock.time = 60_000;
+  log(trouble);
+  expect(lines).toHaveLength(2);
+  expect(lines[1]?.fields).toMatchObject({ untold: 9 });
+});
+
+describe('the permissions', () => {
+  const reviewer = (isAllowed: (attributes: Record<string, string>) => boolean): Answering =>
+    new Answering(({ path, body }) => {
+      if (path === '/readyz') return OK;
+      const { spec } = body as { spec: { resourceAttributes: Record<string, string> } };
+      return done({ status: { allowed: isAllowed(spec.resourceAttributes) } }, 0);
+    });
+
+  it('are asked for at the start', async () => {
+    await checkOperatorPermissions(
+      reviewer(() => true),
+      ['a'],
+      'own',
+    );
+  });
+
+  it('are named with the rule to add where they are missing', async () => {
+    const requests = reviewer(({ resource, verb }) => resource !== 'pods' || verb === 'list');
+    const rule = '{ apiGroups: [""], resources: ["pods"], verbs: ["list", "watch"] }';
+    await expect(checkOperatorPermissions(requests, undefined, 'own')).rejects.toEqual(
+      failure('FORBIDDEN', `watch pods in all namespaces: add to a ClusterRole ${rule}`),
+    );
+  });
+
+  it('are told of where they are missing in some of several namespaces, which may have gone', async () => {
+    const requests = reviewer(({ namespace }) => namespace !== 'gone');
+    const missing = await checkOperatorPermissions(requests, ['a', 'gone'], 'own');
+    expect(missing).toHaveLength(4);
+    expect(missing[0]).toContain('list, watch pods in namespace gone: add to a Role there');
+    await expect(checkOperatorPermissions(requests, ['gone'], 'own')).rejects.toMatchObject({
+      code: 'FORBIDDEN',
+    });
+  });
+
+  it('are found out by use where nobody may ask', async () => {
+    await checkOperatorPermissions(new Answering(() => FORBIDDEN), undefined, 'own');
+  });
+});
+
+describe('the probes', () => {
+  let server: Awaited<ReturnType<typeof serveProbes>> | undefined;
+
+  afterEach(async () => {
+    await server?.stop();
+  });
+
+  it('tell health at once, readiness when all was read, and the metrics', async () => {
+    let isReady = false;
+    const registry = new Registry();
+    new Gauge({ name: 'leasehold_x', help: 'x', registers: [registry] }).set(1);
+    server = await serveProbes({ isReady: () => isReady, registry }, 0);
+    const url = `http://127.0.0.1:${String(server.port)}`;
+    const status = async (path: string): Promise<number> => (await fetch(url + path)).status;
+    expect(await status('/healthz')).toBe(200);
+    expect(await status('/readyz')).toBe(503);
+    isReady = true;
+    expect(await status('/readyz')).toBe(200);
+    expect(await (await fetch(`${url}/metrics`)).text()).toContain('\nleasehold_x 1\n');
+    expect(await status('/x')).toBe(404);
+  });
+});

@@ -1,0 +1,225 @@
+import { beforeEach, describe, expect, it } from 'vitest';
+import { microTime } from '../../../src/protocol/lease.ts';
+import type { Report } from '../../../src/operator/report.ts';
+import { unknown } from '../sim/world/answers.ts';
+import { OperatorWorld, ledLease, intercept } from './operator-world.ts';
+
+/** Well below the duration of a Lease: whoever leads in it does not by that. */
+const SOON_MS = 3_000;
+const OPTED_IN = { 'leasehold.dev/reclaim': 'enabled' };
+
+let world: OperatorWorld;
+
+beforeEach(() => {
+  world = new OperatorWorld();
+});
+
+/** A Pod that leads and one that stands; the term is 5 s old. */
+async function leaderAndSuccessor(identity?: string) {
+  const leader = await world.pod('leader');
+  const successor = await world.pod('successor');
+  const options = identity === undefined ? {} : { identity };
+  await world.time.settled(leader.leasehold.election('controller', options).acquire());
+  const next = successor.leasehold.election('controller').acquire();
+  await world.time.advance(5_000);
+  return { leader, successor, next };
+}
+
+const holder = (): string => world.lease('controller')?.spec?.holderIdentity ?? '';
+const optIn = (): Promise<void> =>
+  world.patchLease('controller', { metadata: { labels: OPTED_IN } });
+const releases = (reports: readonly Report[]): Report[] =>
+  reports.filter(({ type }) => type === 'released' || type === 'failed');
+
+describe('the Lease of a leader whose container has ended', () => {
+  it('is released as its holder would have done it, and the next candidate leads', async () => {
+    const { reports } = world.leader();
+    const { leader, next } = await leaderAndSuccessor();
+    await optIn();
+    await world.patchLease('controller', { metadata: { annotations: { note: 'kept' } } });
+    await world.die(leader);
+    await world.time.settled(next, SOON_MS);
+    expect(holder()).toMatch(/^successor_/);
+    expect(world.lease('controller')).toMatchObject({
+      metadata: { annotations: { note: 'kept' } },
+      spec: { leaseTransitions: 1 },
+    });
+    expect(releases(reports)).toMatchObject([
+      {
+        type: 'released',
+        lease: 'controller',
+        proof: { pod: 'leader', container: 'main', containerID: 'containerd://1' },
+      },
+    ]);
+  });
+
+  it('is free, with the transitions as they were, when nobody stands', async () => {
+    world.leader();
+    const leader = await world.pod('leader');
+    await world.createLease(ledLease('controller', leader.name, OPTED_IN));
+    await world.time.advance(2_000);
+    await world.reportEnd(leader);
+    await world.time.advance(SOON_MS);
+    const { spec } = world.lease('controller') ?? {};
+    expect(spec).toMatchObject({
+      holderIdentity: '',
+      leaseDurationSeconds: 1,
+      leaseTransitions: 7,
+    });
+    expect(spec?.acquireTime).toBe(spec?.renewTime);
+  });
+
+  it('is left alone when it is not opted in, or opted out', async () => {
+    const { reports } = world.leader();
+    const { leader } = await leaderAndSuccessor();
+    await world.die(leader);
+    await world.time.advance(SOON_MS);
+    expect(holder()).toMatch(/^leader_/);
+    await world.labelNamespace(OPTED_IN);
+    await world.patchLease('controller', {
+      metadata: { labels: { 'leasehold.dev/reclaim': 'disabled' } },
+    });
+    await world.reportEnd(leader, { exitCode: 1 });
+    await world.time.advance(SOON_MS);
+    expect(holder()).toMatch(/^leader_/);
+    expect(releases(reports)).toEqual([]);
+  });
+
+  it('is released in a namespace that is opted in, and nothing else of it', async () => {
+    world.leader();
+    await world.labelNamespace(OPTED_IN);
+    const { leader, next } = await leaderAndSuccessor();
+    await world.createLease(ledLease('of-the-living', 'successor'));
+    const heartbeat = { holderIdentity: 'leader', renewTime: '2026-01-01T00:16:41.000000Z' };
+    await world.createLease({ metadata: { name: 'heartbeat' }, spec: heartbeat });
+    await world.die(leader);
+    await world.time.settled(next, SOON_MS);
+    expect(world.lease('of-the-living')?.spec?.holderIdentity).toBe('successor');
+    expect(world.lease('heartbeat')?.spec?.holderIdentity).toBe('leader');
+  });
+
+  it('is released by whoever leads next, when nobody led at the time', async () => {
+    const { leader, next } = await leaderAndSuccessor();
+    await optIn();
+    await world.die(leader);
+    await world.time.advance(1_000);
+    world.leader();
+    // Nobody has heard it when it was reported: so it has to be silent for two fifths of its duration.
+    await world.time.settled(next, 10_000);
+  });
+
+  it('is released once by two operators that lead at the same time', async () => {
+    const operators = [world.leader(), world.leader()];
+    const { leader, next } = await leaderAndSuccessor();
+    await optIn();
+    await world.die(leader);
+    await world.time.settled(next, SOON_MS);
+    await world.time.advance(60_000);
+    expect(operators.flatMap(({ reports }) => releases(reports))).toHaveLength(1);
+    expect(world.lease('controller')?.spec?.leaseTransitions).toBe(1);
+  });
+
+  it('is released once although the answer was lost', async () => {
+    const { requests, reports, lead } = world.operator();
+    let writes = 0;
+    intercept(requests, async (request, send) => {
+      const outcome = await send();
+      if (request.method !== 'PUT') return outcome;
+      writes += 1;
+      return unknown('the answer was lost');
+    });
+    lead();
+    const leader = await world.pod('leader');
+    await world.createLease(ledLease('controller', leader.name, OPTED_IN));
+    await world.time.advance(2_000);
+    await world.reportEnd(leader);
+    await world.time.advance(SOON_MS);
+    expect(holder()).toBe('');
+    expect(writes).toBe(1);
+    expect(releases(reports)).toHaveLength(1);
+  });
+});
+
+describe('a leader whose Pod tells no end of all of its containers', () => {
+  it('keeps its Lease when there is another of its name that the watch has not told yet', async () => {
+    const { reports, host, requests, operator } = world.leader();
+    const { leader } = await leaderAndSuccessor('leader');
+    await optIn();
+    world.crash(leader);
+    await world.time.advance(2_000);
+    intercept(requests, async (request, send) => {
+      const outcome = await send();
+      // Replaced by force, on a node of its own, while the watch is behind.
+      if (
+        request.method === 'GET' &&
+        request.path.endsWith('/leases') &&
+        operator.pods.size === 2
+      ) {
+        requests.breakWatches();
+        await world.deletePod(leader);
+        await world.pod('leader');
+      }
+      return outcome;
+    });
+    await world.reportEnd(leader);
+    await world.time.advance(5_000);
+    expect(host.state).toBe('running');
+    expect(holder()).toBe('leader');
+    expect(releases(reports).filter(({ type }) => type === 'released')).toEqual([]);
+  });
+
+  it('keeps the term that began again between the look and the write', async () => {
+    const { requests, reports, lead } = world.operator();
+    const { leader, next } = await leaderAndSuccessor('leader');
+    await optIn();
+    world.crash(leader);
+    await world.time.advance(2_000);
+    let renewed = '';
+    intercept(requests, async (request, send) => {
+      if (request.method === 'PUT' && renewed === '') {
+        renewed = microTime(leader.host.wall());
+        await world.patchLease('controller', { spec: { renewTime: renewed } });
+      }
+      return send();
+    });
+    await world.reportEnd(leader);
+    lead();
+    await world.time.advance(5_000);
+    expect(renewed).not.toBe('');
+    expect(holder()).toBe('leader');
+    expect(releases(reports)).toEqual([]);
+    // The duration of the Lease decides.
+    await world.time.settled(next);
+  });
+});
+
+it('the Lease of a leader that was made again while it is released is left alone', async () => {
+  const { requests, reports } = world.leader();
+  const leader = await world.pod('leader');
+  await world.time.settled(leader.leasehold.election('controller').acquire());
+  await optIn();
+  await world.time.advance(5_000);
+  const before = world.lease('controller');
+  const now = (): string => microTime(leader.host.wall());
+  let writes = 0;
+  intercept(requests, async (request, send) => {
+    if (request.method !== 'PUT' || !request.path.endsWith('/leases/controller')) {
+      return send();
+    }
+    writes += 1;
+    if (writes === 1) {
+      await world.deleteLease('controller');
+      const spec = { ...before?.spec, renewTime: now() };
+      await world.createLease({ metadata: { name: 'controller', labels: OPTED_IN }, spec });
+    } else {
+      // Its leader renews before each further write.
+      await world.patchLease('controller', { spec: { renewTime: now() } });
+    }
+    return send();
+  });
+  await world.die(leader);
+  await world.time.advance(3_000);
+  expect(writes).toBe(1);
+  expect(world.lease('controller')?.spec?.holderIdentity).toMatch(/^leader_/);
+  expect(reports.filter(({ type }) => type === 'released')).toEqual([]);
+});

@@ -1,0 +1,289 @@
+import { randomBytes } from 'node:crypto';
+import { Leasehold } from '../../../src/client/leasehold.ts';
+import type { Outcome } from '../../../src/kube/outcome.ts';
+import type { KubeRequest } from '../../../src/kube/transport/transport.ts';
+import type { Lease } from '../../../src/protocol/lease.ts';
+import { DELETION_COST, LEADER_LABEL } from '../../../src/operator/observed-pod.ts';
+import { Operator } from '../../../src/operator/operator.ts';
+import type { Report } from '../../../src/operator/report.ts';
+import { ApiHandler } from '../../../src/testing/api-server/handler.ts';
+import { DirectRequests } from '../../../src/testing/virtual/direct-requests.ts';
+import { Host, wallOf } from '../../../src/testing/virtual/host.ts';
+import { VirtualTime } from '../../../src/testing/virtual/time.ts';
+
+const NAMESPACE = 'default';
+const LEASES = `/apis/coordination.k8s.io/v1/namespaces/${NAMESPACE}/leases`;
+const TTL_SECONDS = 15;
+
+/** A Pod with a process of its own that uses locks, and a kubelet that reports what it is told. */
+export type TestPod = ReturnType<OperatorWorld['process']>;
+/** An operator: what it reports, and how to stop it in one way or another. */
+export type TestOperator = ReturnType<OperatorWorld['operator']>;
+
+/** A time, as kubelets report it. */
+export function seconds(wall: number): string {
+  return `${new Date(wall).toISOString().slice(0, 19)}Z`;
+}
+
+/** A cluster in virtual time. */
+export class OperatorWorld {
+  readonly time = new VirtualTime();
+  readonly handler: ApiHandler;
+  readonly #admin: DirectRequests;
+  #containers = 0;
+
+  constructor() {
+    this.handler = new ApiHandler({
+      clock: new Host(this.time),
+      random: Math.random,
+      tokenKey: randomBytes(16).toString('hex'),
+    });
+    const token = this.handler.tokens.ofUser('admin', ['system:masters']);
+    this.#admin = new DirectRequests(this.handler, new Host(this.time), token);
+  }
+
+  async pod(name: string): Promise<TestPod> {
+    const body = {
+      metadata: { name },
+      spec: { nodeName: 'node', containers: [{ name: 'main', image: 'x' }] },
+    };
+    const path = `/api/v1/namespaces/${NAMESPACE}/pods`;
+    const created = await this.#ask<{ metadata: { uid: string } }>({ method: 'POST', path, body });
+    return this.process(name, created.metadata.uid, 'main');
+  }
+
+  /** A Pod that holds this lock. */
+  async podWith(lock: string, name = 'holder'): Promise<TestPod> {
+    const pod = await this.pod(name);
+    await this.time.settled(pod.leasehold.lock(lock).acquire());
+    return pod;
+  }
+
+  /** Another process in a Pod, or with no uid in none. */
+  process(name: string, uid: string, container?: string, ttl = TTL_SECONDS) {
+    const host = new Host(this.time);
+    const requests = new DirectRequests(this.handler, host, this.handler.tokens.ofUser(name));
+    const owner = uid === '' ? undefined : { apiVersion: 'v1', kind: 'Pod', name, uid };
+    const leasehold = new Leasehold(
+      requests,
+      { clock: host, random: Math.random, observe: () => undefined },
+      { namespace: NAMESPACE, identity: { name, owner, container }, ttl },
+      () => undefined,
+    );
+    return { name, uid, leasehold, host, requests, startedAt: wallOf(this.time) };
+  }
+
+  crash({ host, requests }: Pick<TestPod, 'host' | 'requests'>): void {
+    host.crash();
+    requests.close();
+  }
+
+  /** The kubelet reports that the container has ended, just now. Returns how. */
+  async reportEnd(pod: TestPod, more: object = {}): Promise<object> {
+    this.#containers += 1;
+    const terminated = {
+      containerID: `containerd://${String(this.#containers)}`,
+      exitCode: 137,
+      reason: 'Error',
+      startedAt: seconds(pod.startedAt - 1_000),
+      finishedAt: seconds(wallOf(this.time)),
+      ...more,
+    };
+    await this.status(pod, { containerStatuses: [this.containerStatus({ terminated })] });
+    return terminated;
+  }
+
+  /** Its process ends, and the kubelet reports that at once. */
+  die(pod: TestPod): Promise<object> {
+    this.crash(pod);
+    return this.reportEnd(pod);
+  }
+
+  containerStatus(state: object): object {
+    return {
+      name: 'main',
+      image: 'x',
+      imageID: 'x',
+      ready: false,
+      restartCount: 0,
+      state,
+    };
+  }
+
+  async status({ name }: TestPod, status: object): Promise<void> {
+    await this.#patch(`/api/v1/namespaces/${NAMESPACE}/pods/${name}/status`, { status });
+  }
+
+  async createLease(lease: object): Promise<void> {
+    await this.#ask({ method: 'POST', path: LEASES, body: lease });
+  }
+
+  /** A lock with these entries, as nobody in this world has written it. */
+  async createLock(name: string, annotations: object, spec?: object): Promise<void> {
+    const labels = { 'leasehold.dev/role': 'lock' };
+    await this.createLease({ metadata: { name, labels, annotations }, spec });
+  }
+
+  /** @param manager - who does it, as the server notes it */
+  async patchLease(name: string, patch: object, manager = 'leasehold'): Promise<void> {
+    await this.#patch(`${LEASES}/${name}`, patch, manager);
+  }
+
+  async deleteLease(name: string): Promise<void> {
+    await this.#ask({ method: 'DELETE', path: `${LEASES}/${name}` });
+  }
+
+  async deletePod({ name }: TestPod): Promise<void> {
+    const path = `/api/v1/namespaces/${NAMESPACE}/pods/${name}`;
+    await this.#ask({ method: 'DELETE', path, body: { gracePeriodSeconds: 0 } });
+  }
+
+  /** Changes labels or annotations of a Pod by hand. */
+  async editPod(name: string, metadata: object): Promise<void> {
+    await this.#patch(`/api/v1/namespaces/${NAMESPACE}/pods/${name}`, { metadata }, 'kubectl');
+  }
+
+  async createService(name: string, selector: Readonly<Record<string, string>>): Promise<void> {
+    const body = { metadata: { name }, spec: { selector, ports: [{ port: 80 }] } };
+    await this.#ask({ method: 'POST', path: `/api/v1/namespaces/${NAMESPACE}/services`, body });
+  }
+
+  async labelNamespace(labels: Readonly<Record<string, string>>): Promise<void> {
+    await this.#patch(`/api/v1/namespaces/${NAMESPACE}`, { metadata: { labels } });
+  }
+
+  async #patch(path: string, body: object, fieldManager = 'admin'): Promise<void> {
+    const contentType = 'application/merge-patch+json';
+    await this.#ask({ method: 'PATCH', path, query: { fieldManager }, body, contentType });
+  }
+
+  async #ask<T>(request: KubeRequest): Promise<T> {
+    const answer = await this.#admin.request<T>(request);
+    if (answer.kind !== 'done') throw new Error(JSON.stringify(answer));
+    return answer.body;
+  }
+
+  /** The labels of Pods that lead, by the Pod's name. */
+  leaderLabels(): Record<string, string> {
+    return this.#ofPods(({ labels }) => labels?.[LEADER_LABEL]);
+  }
+
+  /** The deletion costs of Pods that have one, by the Pod's name. */
+  deletionCosts(): Record<string, string> {
+    return this.#ofPods(({ annotations }) => annotations?.[DELETION_COST]);
+  }
+
+  #ofPods(read: (metadata: Lease['metadata']) => string | undefined): Record<string, string> {
+    const pods = this.handler.store.list('pods').map((stored) => asRead(stored).metadata);
+    const found = pods.map((metadata) => [metadata.name, read(metadata)] as const);
+    return Object.fromEntries(found.filter((one) => one[1] !== undefined)) as Record<
+      string,
+      string
+    >;
+  }
+
+  /** A Pod that holds the lock `invoices`, for so long, and one that waits for it. */
+  async holderAndWaiter(heldMs = 5_000) {
+    const holder = await this.pod('holder');
+    const waiter = await this.pod('waiter');
+    const held = await this.time.settled(holder.leasehold.lock('invoices').acquire());
+    const next = waiter.leasehold.lock('invoices').acquire();
+    await this.time.advance(heldMs);
+    return { holder, waiter, held, next };
+  }
+
+  /** Whether the session of the Pod is blank. */
+  isRevoked(pod: TestPod): boolean {
+    const session = this.leases('session').find(({ metadata }) => {
+      return metadata.ownerReferences?.[0]?.uid === pod.uid;
+    });
+    return session?.spec?.holderIdentity === '';
+  }
+
+  operator(options: { leaderLabel?: boolean; namespaces?: readonly string[] } = {}) {
+    const host = new Host(this.time);
+    const token = this.handler.tokens.ofUser('operator', ['system:masters']);
+    const requests = new DirectRequests(this.handler, host, token);
+    const reports: Report[] = [];
+    const operator = new Operator({
+      requests,
+      clock: host,
+      random: Math.random,
+      report: (report) => reports.push(report),
+      namespaces: undefined,
+      stuckAfter: 20,
+      ...options,
+    });
+    const stopping = new AbortController();
+    void operator.watch(stopping.signal);
+    return {
+      operator,
+      reports,
+      host,
+      requests,
+      /** Begins to lead. */
+      lead: (): void => void operator.lead(stopping.signal),
+      stop: (): void => {
+        stopping.abort();
+        requests.close();
+      },
+    };
+  }
+
+  /** The session of this holder, or a blank one if that is empty. */
+  sessionOf(holder: string): { readonly name: string; readonly uid: string } {
+    const session = this.leases('session').find(({ spec }) => spec?.holderIdentity === holder);
+    const { name = '', uid = '' } = session?.metadata ?? {};
+    return { name, uid };
+  }
+
+  /** An operator that leads at once. */
+  leader(options: { leaderLabel?: boolean } = {}): TestOperator {
+    const operator = this.operator(options);
+    operator.lead();
+    return operator;
+  }
+
+  leases(role: 'lock' | 'session'): Lease[] {
+    return this.handler.store
+      .list('leases')
+      .filter(({ metadata }) => metadata.labels?.['leasehold.dev/role'] === role)
+      .map(asRead);
+  }
+
+  lease(name: string): Lease | undefined {
+    const stored = this.handler.store.get('leases', `${NAMESPACE}/${name}`);
+    return stored && asRead(stored);
+  }
+}
+
+/** As a client reads it: a copy of its own, taken for what was asked for. */
+function asRead(stored: object): Lease {
+  return JSON.parse(JSON.stringify(stored)) as Lease;
+}
+
+/** The Lease of an election that is led since virtual time began. */
+export function ledLease(name: string, holderIdentity: string, labels = {}): object {
+  const now = '2026-01-01T00:16:40.000000Z';
+  const times = { acquireTime: now, renewTime: now, leaseDurationSeconds: 15 };
+  return { metadata: { name, labels }, spec: { holderIdentity, ...times, leaseTransitions: 7 } };
+}
+
+/** Passes all further requests to `handle`, which may send them. */
+export function intercept(
+  requests: DirectRequests,
+  handle: (request: KubeRequest, send: () => Promise<Outcome<never>>) => Promise<Outcome<never>>,
+): void {
+  const request = requests.request.bind(requests);
+  requests.request = (asked) => handle(asked, () => request(asked));
+}
+
+/** What could not be done. */
+export function failures(reports: readonly Report[]): Report[] {
+  return reports.filter(({ type }) => type === 'failed');
+}
+
+/** The revocations that were reported. */
+export function revocations(reports: readonly Report[]): Extract<Report, { type: 'revoked' }>[] {
+  return reports.filter((report) => report.type === 'revoked');
+}

@@ -1,0 +1,83 @@
+import { describe, expect, it } from 'vitest';
+import { attemptId, parseEntry } from '../../../src/protocol/entry.ts';
+import { parseRecord } from '../../../src/protocol/record.ts';
+import { entry, lease, lock } from './leases.ts';
+import { failure } from './told.ts';
+
+describe('an entry', () => {
+  it.each(['', 'yesterday', '2026-13-45'])('with since=%s is read, without a time', (since) => {
+    const text = `v=1 session=s uid=u ttl=2 mode=exclusive since=${since}`;
+    expect(parseEntry('a-1', text)).toMatchObject({ session: 's', since: undefined, text });
+  });
+
+  const good = 'v=1 session=s uid=u ttl=15 mode=exclusive';
+  it.each([
+    ['an empty text', ''],
+    ['no version', 'session=s uid=u ttl=15 mode=exclusive'],
+    ['version 0', good.replace('v=1', 'v=0')],
+    ['a version that is no number', good.replace('v=1', 'v=one')],
+    ['no session', good.replace('session=s ', '')],
+    ['an empty session', good.replace('session=s', 'session=')],
+    ['no uid', good.replace('uid=u ', '')],
+    ['no ttl', good.replace('ttl=15 ', '')],
+    ['ttl 0', good.replace('ttl=15', 'ttl=0')],
+    ['a negative ttl', good.replace('ttl=15', 'ttl=-1')],
+    ['an absurd ttl', good.replace('ttl=15', 'ttl=99999999999')],
+    ['no mode', good.replace(' mode=exclusive', '')],
+    ['a key twice', `${good} uid=other`],
+    ['seen that is no number', `${good} seen=x`],
+    ['a fence that is no number', `${good} fence=`],
+    ['two spaces', good.replace(' ', '  ')],
+    ['JSON', '{"v":1}'],
+  ])('with %s cannot be read', (_, text) => {
+    expect(parseEntry('0a-1', text)).toBeUndefined();
+  });
+
+  it.each(['', '0a', '0a-', '-1', '0A-1', '0a-1-2', '0a-x'])('cannot have the id %j', (id) => {
+    expect(parseEntry(id, good)).toBeUndefined();
+    expect(parseEntry(attemptId('0a', 1), good)).toBeDefined();
+  });
+
+  it('of a newer version needs nothing but that version', () => {
+    expect(parseEntry('0a-1', 'v=2 permits=3')).toMatchObject({ version: 2 });
+  });
+});
+
+const SESSION = { 'leasehold.dev/role': 'session' };
+const seen = (version: number): string => entry('s', { seen: version });
+
+describe('a record', () => {
+  it.each([
+    ['a Lease without role and entries', lease('x', {}, { holderIdentity: 'me' })],
+    ['a session', lease('x', { labels: SESSION })],
+    [
+      'a session with an entry',
+      lease('x', { labels: SESSION, annotations: { 'holder.leasehold.dev/0a-1': seen(1) } }),
+    ],
+    ['a lock with a strategy', lock('x', {}, { strategy: 'Oldest' })],
+    ['a Lease without anything', { metadata: { name: 'x' } }],
+  ])('is not %s', (_, foreign) => {
+    expect(() => parseRecord(foreign)).toThrow(failure('FOREIGN_LEASE'));
+  });
+
+  it('is one that lost its label, and one without entries', () => {
+    const unlabelled = lease('x', { annotations: { 'queue.leasehold.dev/0a-1': seen(1) } });
+    expect(parseRecord(unlabelled).queue).toHaveLength(1);
+    expect(parseRecord(lease('x', { labels: { 'leasehold.dev/role': 'lock' } }))).toMatchObject({
+      holders: [],
+      queue: [],
+    });
+  });
+
+  it('queues by what was seen first, as numbers, then by id', () => {
+    const record = parseRecord(
+      lock('x', {
+        'queue/0a-1': seen(10),
+        'queue/0b-1': seen(9),
+        'queue/0d-1': seen(9),
+        'queue/0c-1': seen(100),
+      }),
+    );
+    expect(record.queue.map(({ id }) => id)).toEqual(['0b-1', '0d-1', '0a-1', '0c-1']);
+  });
+});

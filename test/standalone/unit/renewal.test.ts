@@ -1,0 +1,75 @@
+import { expect, it } from 'vitest';
+import type { KubeRequest } from '../../../src/kube/transport/transport.ts';
+import type { KubeObject } from '../../../src/testing/api-server/object.ts';
+import { DirectAnswers } from '../../../src/testing/virtual/direct-requests.ts';
+import { renew } from '../../../src/testing/virtual/renewal.ts';
+import { LEASES, Served } from './api-server-served.ts';
+
+const CLIENT = { 'user-agent': 'leasehold' };
+
+/** A server with one session. */
+function withSession(): Served {
+  const served = new Served();
+  const spec = { holderIdentity: 'first', leaseDurationSeconds: 15, renewTime: timeAt(40) };
+  const metadata = { name: 'first-1', labels: { 'leasehold.dev/role': 'session' } };
+  served.send('POST', LEASES, { metadata, spec }, CLIENT);
+  return served;
+}
+
+function timeAt(second: number): string {
+  return `2026-01-01T00:16:${String(second)}.000000Z`;
+}
+
+function stored({ handler }: Served): KubeObject {
+  const lease = handler.store.get('leases', 'default/first-1');
+  if (!lease) throw new Error('the session is missing');
+  return lease;
+}
+
+function renewal(
+  session: KubeObject,
+  changes: Partial<KubeObject['metadata']> = {},
+  second = 45,
+): KubeObject {
+  const { managedFields: _, ...metadata } = session.metadata;
+  const spec = { ...(session.spec as object), renewTime: timeAt(second) };
+  return { ...session, metadata: { ...metadata, annotations: {}, ...changes }, spec };
+}
+
+function request(body: KubeObject): KubeRequest {
+  return { method: 'PUT', path: `${LEASES}/first-1`, body };
+}
+
+it('stores what the whole server would store', () => {
+  const [short, long] = [withSession(), withSession()];
+  const answers = new DirectAnswers(short.handler, short.token);
+  for (const second of [45, 50, 55]) {
+    expect(answers.request(request(renewal(stored(short), {}, second)))).toMatchObject({
+      kind: 'done',
+      body: { spec: { renewTime: timeAt(second) } },
+    });
+    const sent = renewal(stored(long), {}, second);
+    expect(long.send('PUT', `${LEASES}/first-1`, sent, CLIENT).status).toBe(200);
+    expect(stored(short)).toEqual(stored(long));
+  }
+});
+
+it('answers ordinary renewals itself', () => {
+  const served = withSession();
+  expect(renew(served.handler.store, request(renewal(stored(served))), 0)).toBe(stored(served));
+});
+
+it.each<[string, (session: KubeObject) => KubeRequest]>([
+  ['an old version', (session) => request(renewal(session, { resourceVersion: '1' }))],
+  ['another object', (session) => request(renewal(session, { uid: 'other' }))],
+  ['an annotation', (session) => request(renewal(session, { annotations: { a: 'b' } }))],
+  ['a label less', (session) => request(renewal(session, { labels: {} }))],
+  ['no new time', (session) => request(renewal(session, {}, 40))],
+  ['another writer', (s) => ({ ...request(renewal(s)), query: { fieldManager: 'leasehold-ask' } })],
+  ['another method', (session) => ({ ...request(renewal(session)), method: 'PATCH' })],
+])('leaves %s to the whole server', (_, make) => {
+  const served = withSession();
+  const session = stored(served);
+  expect(renew(served.handler.store, make(session), 0)).toBeUndefined();
+  expect(stored(served)).toBe(session);
+});

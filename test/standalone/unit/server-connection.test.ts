@@ -1,0 +1,25 @@
+import { expect, it } from 'vitest';
+import { Connection } from '../../../src/lock-server/server/connection.ts';
+import { Host } from '../../../src/testing/virtual/host.ts';
+import { VirtualTime } from '../../../src/testing/virtual/time.ts';
+
+it('says nothing for partitions that another server may own', () => {
+  const said: string[] = [];
+  const channel = {
+    ...{ backlog: 0, write: (text: string) => said.push(text) },
+    ...{ end: () => said.push('end'), destroy: () => said.push('broken') },
+    ...{ pause: () => undefined, resume: () => undefined },
+  };
+  const owner = {
+    ...{ heard: () => undefined, message: () => undefined, closed: () => undefined },
+    mayAnswerFor: (partitions: number) => (partitions & 4) === 0,
+  };
+  const connection = new Connection(channel, owner, new Host(new VirtualTime()));
+  connection.send(['beat', 1, [[1, 7]]], 1 << 1);
+  connection.flush();
+  expect(said.splice(0)).toEqual(['["beat",1,[[1,7]]]\n']);
+  connection.send(['beat', 2, [[1, 7]]], 1 << 1);
+  connection.send(['got', 2, 5, 7, 1], 1 << 2);
+  connection.flush();
+  expect(said).toEqual(['broken']);
+});

@@ -1,0 +1,77 @@
+import { describe, expect, it } from 'vitest';
+import { serveIfReachable } from '../../../src/cli/lock-server/cut-off.ts';
+import { firstAbort } from '../../../src/util/abort.ts';
+import type { StatusEntry } from '../../../src/index.ts';
+import type { ChannelListener, Endpoint } from '../../../src/lock-server/server/network.ts';
+import { Host } from '../../../src/testing/virtual/host.ts';
+import { VirtualTime } from '../../../src/testing/virtual/time.ts';
+
+function server(address: string, pod: string | null, remainingSeconds = 5): StatusEntry {
+  return {
+    ...{ process: 'a', session: 'a-1', since: null, mode: 'shared', permits: null, fence: null },
+    ...{ pod, remainingSeconds, metadata: { address, key: 'k' } },
+  };
+}
+
+/** A server that somebody starts outside of the cluster, where only `reachable` answer. */
+function outside(servers: StatusEntry[], ...reachable: string[]) {
+  const time = new VirtualTime();
+  const dial = ({ address }: Endpoint, listener: ChannelListener) => {
+    queueMicrotask(() => {
+      if (reachable.includes(address)) listener.opened?.();
+      else listener.closed('no answer');
+    });
+    const ignore = (): void => undefined;
+    return {
+      ...{ write: ignore, pause: ignore, resume: ignore, end: ignore, destroy: ignore },
+      backlog: 0,
+    };
+  };
+  const place = {
+    ...{ name: 'orders', namespace: 'shop', clock: new Host(time), network: { dial } },
+    servers: () => Promise.resolve(servers),
+  };
+  const end = new AbortController();
+  const seen = { began: false, ended: false };
+  const over = serveIfReachable(place, end.signal, async (signal) => {
+    seen.began = true;
+    await firstAbort(signal);
+    seen.ended = true;
+  }).then(
+    () => 'in order',
+    (error: unknown) => error,
+  );
+  return { time, seen, over, end };
+}
+
+describe('a lock server outside of the cluster', () => {
+  it('does not begin where the servers in Pods cannot be reached', async () => {
+    const { time, seen, over } = outside([server('10.0.0.7:7118', 'orders-1')]);
+    const error = await time.settled(over);
+    expect(error).toMatchObject({ code: 'SERVER_UNREACHABLE' });
+    expect(String(error)).toMatch(/10\.0\.0\.7:7118: no answer.*kubectl scale deployment -n shop/);
+    expect(seen.began).toBe(false);
+  });
+
+  it('ends when such servers come', async () => {
+    const servers: StatusEntry[] = [];
+    const { time, seen, over } = outside(servers);
+    await time.advance(60_000);
+    expect(seen).toEqual({ began: true, ended: false });
+    servers.push(server('10.0.0.7:7118', 'orders-1'));
+    expect(await time.settled(over)).toMatchObject({ code: 'SERVER_UNREACHABLE' });
+    expect(seen.ended).toBe(true);
+  });
+
+  it.each([
+    ['others run outside, too', [server('10.0.0.7:7118', null)], []],
+    ['one Pod can be reached', [server('a:1', 'a'), server('b:1', 'b')], ['b:1']],
+    ['the Pods have died', [server('a:1', 'a', -1)], []],
+  ])('goes on where %s', async (_, servers, reachable) => {
+    const { time, seen, over, end } = outside(servers, ...reachable);
+    await time.advance(60_000);
+    expect(seen).toEqual({ began: true, ended: false });
+    end.abort();
+    expect(await time.settled(over)).toBe('in order');
+  });
+});

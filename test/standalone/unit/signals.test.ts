@@ -1,0 +1,62 @@
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { releaseOnSignals } from '../../../src/client/release-on-signals.ts';
+
+const others = process.listeners('SIGTERM');
+
+beforeEach(() => {
+  process.removeAllListeners('SIGTERM');
+  vi.useFakeTimers({ toFake: ['performance'] });
+});
+
+afterEach(() => {
+  vi.useRealTimers();
+  vi.restoreAllMocks();
+  for (const listener of others) process.on('SIGTERM', listener);
+});
+
+it('leaves a signal to an application that handles it, if told so', async () => {
+  const kill = vi.spyOn(process, 'kill').mockReturnValue(true);
+  const handle = vi.fn();
+  const close = vi.fn(() => Promise.resolve());
+  const stop = releaseOnSignals({ close }, ['SIGTERM'], true);
+  process.on('SIGTERM', handle);
+  process.emit('SIGTERM', 'SIGTERM');
+  expect(handle).toHaveBeenCalledTimes(1);
+  expect(close).not.toHaveBeenCalled();
+
+  process.off('SIGTERM', handle);
+  process.emit('SIGTERM', 'SIGTERM');
+  expect(close).toHaveBeenCalledTimes(1);
+  await vi.waitFor(
+    () => expect(kill).toHaveBeenCalledExactlyOnceWith(process.pid, 'SIGTERM'),
+    240_000,
+  );
+  stop();
+});
+
+it('a SIGTERM that arrives twice is one, and a later one the end', () => {
+  const kill = vi.spyOn(process, 'kill').mockReturnValue(true);
+  const close = vi.fn(() => new Promise<void>(() => undefined));
+  releaseOnSignals({ close }, ['SIGTERM']);
+  process.emit('SIGTERM', 'SIGTERM');
+  vi.advanceTimersByTime(500);
+  process.emit('SIGTERM', 'SIGTERM');
+  expect(kill).not.toHaveBeenCalled();
+  vi.advanceTimersByTime(500);
+  process.emit('SIGTERM', 'SIGTERM');
+  expect(kill).toHaveBeenCalledExactlyOnceWith(process.pid, 'SIGTERM');
+  expect(process.listenerCount('SIGTERM')).toBe(0);
+  expect(close).toHaveBeenCalledTimes(1);
+});
+
+it('a SIGHUP by which the application reloads its configuration closes nothing', () => {
+  const reload = vi.fn();
+  const close = vi.fn(() => Promise.resolve());
+  process.on('SIGHUP', reload);
+  const stop = releaseOnSignals({ close }, ['SIGTERM', 'SIGHUP']);
+  process.emit('SIGHUP', 'SIGHUP');
+  expect(reload).toHaveBeenCalledTimes(1);
+  expect(close).not.toHaveBeenCalled();
+  stop();
+  process.off('SIGHUP', reload);
+});

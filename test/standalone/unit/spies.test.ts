@@ -1,0 +1,37 @@
+import { mock } from 'node:test';
+import { expect, it, vi } from 'vitest';
+import type { Lock } from '../../../src/index.ts';
+import { TestCluster } from '../../../src/testing/index.ts';
+
+it.each<[string, (lock: Lock) => { calls: () => number; restore: () => void }]>([
+  [
+    'vitest',
+    (lock) => {
+      const spy = vi.spyOn(lock, 'run');
+      return { calls: () => spy.mock.calls.length, restore: () => spy.mockRestore() };
+    },
+  ],
+  [
+    'node:test',
+    (lock) => {
+      const spy = mock.method(lock, 'run').mock;
+      return { calls: () => spy.callCount(), restore: () => spy.restore() };
+    },
+  ],
+])('a spy of %s on a lock calls through', async (_, spyOn) => {
+  await using cluster = new TestCluster();
+  const lock = cluster.process('first').leasehold.lock('a');
+  const { calls, restore } = spyOn(lock);
+  expect(await lock.run(() => 'ran')).toBe('ran');
+  expect(calls()).toBe(1);
+  restore();
+  expect(await lock.run(() => 'ran')).toBe('ran');
+});
+
+it('a mocked method is called in the place of the real one, and can be asked for its calls', async () => {
+  await using cluster = new TestCluster();
+  const lock = cluster.process('first').leasehold.lock('a');
+  vi.spyOn(lock, 'acquire').mockRejectedValue(new Error('taken'));
+  await expect(lock.run(() => 'ran')).rejects.toThrow('taken');
+  expect(Reflect.get(lock, 'acquire')).toHaveBeenCalledTimes(1);
+});

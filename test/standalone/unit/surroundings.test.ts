@@ -1,0 +1,27 @@
+import { expect, it } from 'vitest';
+import { hasRestarted } from '../../../src/inspect/surroundings.ts';
+
+const BEGAN = Date.parse('2026-01-01T00:00:00Z');
+
+function pod(startedAt: Record<string, number>) {
+  return { node: 'n', startedAt: new Map(Object.entries(startedAt)) };
+}
+
+it('a process has ended if its container was started again since', () => {
+  const [before, soon, later] = [BEGAN - 5_000, BEGAN + 2_000, BEGAN + 3_000];
+  const session = (container?: string) => ({ startedAt: BEGAN, container });
+  expect(hasRestarted(session('app'), pod({ app: later, proxy: before }))).toBe(true);
+  expect(hasRestarted(session('app'), pod({ app: before, proxy: later }))).toBe(false);
+  // The clock of the node may be ahead.
+  expect(hasRestarted(session('app'), pod({ app: soon }))).toBe(false);
+  expect(hasRestarted(session('app'), pod({ app: NaN }))).toBe(false);
+  expect(hasRestarted(session('app'), pod({}))).toBe(false);
+});
+
+it('without the name of the container, all of the Pod must have been started again', () => {
+  const session = { startedAt: BEGAN, container: undefined };
+  const [before, later] = [BEGAN - 5_000, BEGAN + 70_000];
+  expect(hasRestarted(session, pod({ app: later, proxy: later }))).toBe(true);
+  expect(hasRestarted(session, pod({ app: later, proxy: before }))).toBe(false);
+  expect(hasRestarted(session, pod({}))).toBe(false);
+});

@@ -1,0 +1,131 @@
+import { metrics, trace, type MetricOptions } from '@opentelemetry/api';
+import { afterEach, describe, expect, it } from 'vitest';
+import type { LeaseholdEvent } from '../../../src/util/events.ts';
+import { logTo } from '../../../src/client/log.ts';
+import { fanOut } from '../../../src/client/observers.ts';
+import { openTelemetry } from '../../../src/client/open-telemetry.ts';
+import { notingLogger } from './told.ts';
+
+const acquired = {
+  type: 'acquired',
+  lock: 'invoices',
+  attempt: '1f9a3c21-1',
+  fence: 2n ** 60n,
+  waitedMs: 1_500,
+  how: 'granted',
+} as const satisfies LeaseholdEvent;
+
+it('logTo writes one structured line per event, with the fence as text', () => {
+  const { logger, lines } = notingLogger();
+  logTo(logger)(acquired);
+  logTo(logger)({ type: 'lost', lock: 'invoices', attempt: '1f9a3c21-1', reason: 'its end' });
+  expect(lines.map(({ level, fields, message }) => [level, fields, message])).toEqual([
+    ['debug', { ...acquired, fence: String(2n ** 60n) }, 'acquired lock invoices'],
+    ['error', expect.objectContaining({ type: 'lost' }), 'lost lock invoices: its end'],
+  ]);
+  expect(() => JSON.stringify(lines)).not.toThrow();
+});
+
+describe('fanOut', () => {
+  it('tells every observer, and reports a failing one once', () => {
+    const seen: string[] = [];
+    const failures: unknown[] = [];
+    const observe = fanOut(
+      [
+        () => {
+          throw new Error('broken hook');
+        },
+        (event) => seen.push(event.type),
+      ],
+      (error) => failures.push(error),
+    );
+    observe(acquired);
+    observe(acquired);
+    expect(seen).toEqual(['acquired', 'acquired']);
+    expect(failures).toHaveLength(1);
+  });
+
+  it('reports one that is asynchronous and rejects, once', async () => {
+    const failures: unknown[] = [];
+    const observe = fanOut([() => Promise.reject(new Error('no database'))], (error) =>
+      failures.push(error),
+    );
+    observe(acquired);
+    observe(acquired);
+    await new Promise((resolve) => setImmediate(resolve));
+    expect(failures).toEqual([new Error('no database')]);
+  });
+
+  it('goes on where nobody can be told of the failure, as it is the logger that fails', () => {
+    const fail = (): never => {
+      throw new Error('the log is full');
+    };
+    const seen: string[] = [];
+    const observe = fanOut([fail, (event) => seen.push(event.type)], fail);
+    observe(acquired);
+    expect(seen).toEqual(['acquired']);
+  });
+});
+
+describe('openTelemetry', () => {
+  afterEach(() => {
+    metrics.disable();
+    trace.disable();
+    Reflect.deleteProperty(globalThis, Symbol.for('opentelemetry.js.api.1'));
+  });
+
+  it('loads nothing while the application has registered no SDK', async () => {
+    Reflect.deleteProperty(globalThis, Symbol.for('opentelemetry.js.api.1'));
+    expect(await openTelemetry('0')).toBeUndefined();
+  });
+
+  it('feeds counters, histograms and spans of a registered SDK', async () => {
+    const measured: unknown[] = [];
+    const ranges: unknown[] = [];
+    const record =
+      (name: string) =>
+      (value: number, attributes: object): void => {
+        measured.push([name, value, attributes]);
+      };
+    const spans: string[] = [];
+    metrics.setGlobalMeterProvider({
+      getMeter: () =>
+        ({
+          createCounter: (name: string) => ({ add: record(name) }),
+          createHistogram: (name: string, { unit, advice }: MetricOptions) => {
+            const buckets = advice?.explicitBucketBoundaries;
+            ranges.push([name, unit, buckets?.at(0), buckets?.at(-1)]);
+            return { record: record(name) };
+          },
+        }) as never,
+    });
+    trace.setGlobalTracerProvider({
+      getTracer: () =>
+        ({
+          startSpan: (name: string) => {
+            spans.push(name);
+            return { end: () => undefined };
+          },
+        }) as never,
+    });
+    const observe = await openTelemetry('0');
+    expect(ranges).toEqual([
+      ['leasehold.lock.wait', 's', 0.001, 3_600],
+      ['leasehold.lock.hold', 's', 0.001, 3_600],
+    ]);
+    observe?.(acquired);
+    const { lock, attempt } = acquired;
+    observe?.({ type: 'released', lock, attempt, heldMs: 250, confirmed: true });
+    const served = { lock: 'order-17', server: 'orders', attempt } as const;
+    observe?.({ type: 'released', ...served, heldMs: 250, confirmed: true });
+    expect(measured).toEqual([
+      ['leasehold.events', 1, { type: 'acquired' }],
+      ['leasehold.lock.wait', 1.5, { 'leasehold.lock': lock, 'leasehold.how': 'granted' }],
+      ['leasehold.events', 1, { type: 'released' }],
+      ['leasehold.lock.hold', 0.25, { 'leasehold.lock': lock }],
+      ['leasehold.events', 1, { type: 'released' }],
+      ['leasehold.lock.hold', 0.25, { 'leasehold.server': 'orders' }],
+    ]);
+    expect(spans).toEqual(['acquire invoices', 'hold invoices', 'hold orders']);
+  });
+});

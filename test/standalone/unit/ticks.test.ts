@@ -1,0 +1,61 @@
+import { describe, expect, it } from 'vitest';
+import { ticksOf, type Ticks } from '../../../src/protocol/ticks.ts';
+
+const cron = (expression: string, timeZone = 'Europe/Berlin'): Ticks =>
+  ticksOf({ every: undefined, cron: expression, timeZone });
+const every = (interval: number): Ticks =>
+  ticksOf({ every: interval, cron: undefined, timeZone: undefined });
+
+/** All that are later than the first moment, up to the last. */
+function between(ticks: Ticks, from: string, to: string): string[] {
+  const found: string[] = [];
+  let next = ticks.next(Date.parse(from));
+  while (next !== undefined && next <= Date.parse(to)) {
+    found.push(new Date(next).toISOString().slice(0, 16));
+    next = ticks.next(next);
+  }
+  return found;
+}
+
+it('ticks at an interval are its multiples since 1970, whenever one looks', () => {
+  const hours = every(3_600_000);
+  const at = Date.parse('2026-11-21T09:30:00Z');
+  expect(hours.next(at)).toBe(Date.parse('2026-11-21T10:00:00Z'));
+  expect(hours.latest(at)).toBe(Date.parse('2026-11-21T09:00:00Z'));
+  expect(hours.latest(Date.parse('2026-11-21T10:00:00Z'))).toBe(Date.parse('2026-11-21T10:00:00Z'));
+});
+
+describe('ticks of a cron expression', () => {
+  it('are in its time zone, and follow it through the year', () => {
+    expect(between(cron('0 3 * * *'), '2026-03-27T12:00Z', '2026-03-30T12:00Z')).toEqual([
+      '2026-03-28T02:00',
+      '2026-03-29T01:00',
+      '2026-03-30T01:00',
+    ]);
+  });
+
+  it('come once on the day on which their time of day is left out, at the end of the gap', () => {
+    expect(between(cron('30 2 * * *'), '2026-03-28T12:00Z', '2026-03-30T12:00Z')).toEqual([
+      '2026-03-29T01:00',
+      '2026-03-30T00:30',
+    ]);
+  });
+
+  it('come once on the day on which their time of day comes twice, and then the first time', () => {
+    expect(between(cron('30 2 * * *'), '2026-10-24T12:00Z', '2026-10-26T12:00Z')).toEqual([
+      '2026-10-25T00:30',
+      '2026-10-26T01:30',
+    ]);
+  });
+
+  it('go on at their interval through both', () => {
+    const half = cron('*/30 * * * *');
+    expect(between(half, '2026-10-25T00:00Z', '2026-10-25T02:00Z')).toHaveLength(4);
+    expect(between(half, '2026-03-29T00:00Z', '2026-03-29T02:00Z')).toHaveLength(4);
+  });
+
+  it('have seconds if there are six fields, names of days, and UTC by default', () => {
+    const plain = ticksOf({ every: undefined, cron: '15 0 9 * * MON', timeZone: undefined });
+    expect(plain.next(Date.parse('2026-11-21T00:00:00Z'))).toBe(Date.parse('2026-11-23T09:00:15Z'));
+  });
+});

@@ -1,0 +1,194 @@
+import { createServer, type ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
+import { expect, it } from 'vitest';
+import { LeaseholdError } from '../../../src/util/errors.ts';
+import { MOST_SOCKETS } from '../../../src/kube/transport/sockets.ts';
+import { errorOf } from '../../../src/kube/status-error.ts';
+import { listen, transportTo } from './local-server.ts';
+
+const STANDING = { now: () => 0, wall: () => 0, schedule: () => () => undefined };
+
+it('sends nothing whose turn comes so late that it would time out on the way', async () => {
+  const answers: ServerResponse[] = [];
+  const arrived = Promise.withResolvers<undefined>();
+  const server = createServer((_, answer) => {
+    answers.push(answer);
+    if (answers.length === MOST_SOCKETS.requests) arrived.resolve(undefined);
+  });
+  let now = 0;
+  const clock = { now: () => now, wall: () => now, schedule: () => () => undefined };
+  const transport = transportTo(await listen(server), {}, clock);
+  const post = (deadline: number) =>
+    transport.request({ method: 'POST', path: '/leases', body: {}, deadline });
+  const early = Array.from({ length: MOST_SOCKETS.requests }, () => post(10_000));
+  await arrived.promise;
+  const late = [post(2_000), transport.request({ method: 'GET', path: '/x', deadline: 2_000 })];
+  now = 1_500;
+  for (const answer of answers) answer.writeHead(201).end('{}');
+  for (const one of late) expect(await one).toMatchObject({ kind: 'unknown', sent: false });
+  expect((await Promise.all(early)).every(({ kind }) => kind === 'done')).toBe(true);
+  expect(answers).toHaveLength(MOST_SOCKETS.requests);
+});
+
+it('waits for credentials no longer than for an answer', async () => {
+  // As of a plugin that waits for somebody to type.
+  const authorization = () => new Promise<never>(() => undefined);
+  const transport = transportTo(undefined, { authorization }, STANDING);
+  const giveUp = new AbortController();
+  const { signal } = giveUp;
+  const answer = transport.request({ method: 'PUT', path: '/leases/x', body: {}, signal });
+  setImmediate(() => giveUp.abort());
+  expect(await answer).toMatchObject({ kind: 'unknown', sent: false });
+});
+
+it.each([
+  ['line', 'Bearer one\ntwo', {}],
+  ['letter', undefined, { 'impersonate-user': '\u0141ukasz' }],
+])('sends nothing with a %s that no header can have', async (_, authorization, headers) => {
+  const transport = transportTo(undefined, { headers, authorization: () => authorization });
+  const outcome = await transport.request({ method: 'PUT', path: '/leases/x' });
+  expect(outcome).toMatchObject({ kind: 'unknown', sent: false });
+});
+
+it('sends nothing with a certificate that cannot be read', async () => {
+  const transport = transportTo(undefined, {
+    server: 'https://127.0.0.1:1',
+    tls: { cert: 'half of a file' },
+  });
+  const outcome = await transport.request({ method: 'PUT', path: '/leases/x' });
+  expect(outcome).toMatchObject({ kind: 'unknown', sent: false });
+  const watch = transport.openWatch('/leases', {}, 1_000, new AbortController().signal);
+  expect(await watch).toMatchObject({ kind: 'unknown' });
+});
+
+it('impersonates whom the credentials that it sends are to impersonate', async () => {
+  const received: unknown[] = [];
+  const server = createServer(({ headers }, answer) => {
+    received.push([headers.authorization, headers['impersonate-user']]);
+    if (received.length > 1) answer.end('{}');
+    else answer.writeHead(401).end('{ "kind": "Status", "code": 401 }');
+  });
+  let user = 'jane';
+  const transport = transportTo(await listen(server), {
+    get headers() {
+      return { 'impersonate-user': user };
+    },
+    authorization(refused) {
+      if (refused) user = 'joe';
+      return `for ${user}`;
+    },
+  });
+  await transport.request({ method: 'GET', path: '/version' });
+  expect(received).toEqual([
+    ['for jane', 'jane'],
+    ['for joe', 'joe'],
+  ]);
+});
+
+it('says that credentials cannot be had, and not that the API server is silent', () => {
+  const error = new LeaseholdError('CONFIGURATION', 'exec plugin aws: failed with exit code 1');
+  const outcome = { kind: 'unknown', sent: false, error, retryAfter: undefined } as const;
+  expect(errorOf(outcome, 'create Lease x').message).toBe(
+    'cannot create Lease x: exec plugin aws: failed with exit code 1',
+  );
+});
+
+it('sends no write again whose connection broke, and a read once', async () => {
+  const requests: string[] = [];
+  const server = createServer((request, answer) => {
+    requests.push(request.method ?? '');
+    // The second one on a connection meets one that has just been closed.
+    if (requests.length % 2 === 0) request.socket.destroy();
+    else answer.writeHead(200).end('{}');
+  });
+  const transport = transportTo(await listen(server), {}, STANDING);
+  const send = (method: 'GET' | 'POST') =>
+    transport.request({ method, path: '/leases', ...(method === 'POST' ? { body: {} } : {}) });
+  expect(await send('GET')).toMatchObject({ kind: 'done' });
+  expect(await send('POST')).toMatchObject({ kind: 'unknown', sent: true });
+  expect(requests).toEqual(['GET', 'POST']);
+  expect(await send('GET')).toMatchObject({ kind: 'done' });
+  expect(await send('GET')).toMatchObject({ kind: 'done' });
+  expect(requests).toEqual(['GET', 'POST', 'GET', 'GET', 'GET']);
+});
+
+it('asks for other credentials when a gateway refuses a read, and sends no write again', async () => {
+  const requests: string[] = [];
+  const server = createServer(({ method = '', headers: { authorization = '' } }, answer) => {
+    requests.push(`${method} ${authorization}`);
+    const isKnown = authorization === 'new';
+    answer.writeHead(isKnown ? 200 : 401).end(isKnown ? '{}' : 'who are you?');
+  });
+  const transport = transportTo(await listen(server), {
+    authorization: (refused) => (refused ? 'new' : 'old'),
+  });
+  const write = { method: 'POST', path: '/leases', body: {} } as const;
+  expect(await transport.request(write)).toMatchObject({ kind: 'unknown', status: 401 });
+  const read = await transport.request({ method: 'GET', path: '/leases' });
+  expect(read).toMatchObject({ kind: 'done' });
+  expect(requests).toEqual(['POST old', 'GET old', 'GET new']);
+});
+
+it('a read gets through if all idle connections were cut', async () => {
+  const answers: ServerResponse[] = [];
+  const isFull = Promise.withResolvers<undefined>();
+  const cut = new Set<Socket>();
+  const server = createServer(({ socket }, answer) => {
+    if (cut.has(socket)) {
+      socket.destroy();
+      return;
+    }
+    answers.push(answer);
+    if (answers.length >= 3) isFull.resolve(undefined);
+    if (answers.length > 3) answer.writeHead(200).end('{}');
+  });
+  const transport = transportTo(await listen(server), {}, STANDING);
+  const read = () => transport.request({ method: 'GET', path: '/leases' });
+  const reads = [read(), read(), read()];
+  await isFull.promise;
+  for (const answer of answers) {
+    if (answer.socket) cut.add(answer.socket);
+    answer.writeHead(200).end('{}');
+  }
+  await Promise.all(reads);
+  expect(cut.size).toBe(3);
+  expect(await read()).toMatchObject({ kind: 'done' });
+});
+
+it('asks below the path of the server, as of Rancher', async () => {
+  const asked: (string | undefined)[] = [];
+  const server = createServer(({ url }, answer) => {
+    asked.push(url?.replace(/timeout=\d+ms/, 'timeout'));
+    answer.writeHead(200).end('{}');
+  });
+  const transport = transportTo(undefined, {
+    server: `http://127.0.0.1:${String(await listen(server))}/k8s/clusters/c-abc/`,
+  });
+  await transport.request({ method: 'GET', path: '/leases' });
+  await transport.openWatch('/leases', { watch: 'true' }, 1_000, new AbortController().signal);
+  expect(asked).toEqual([
+    '/k8s/clusters/c-abc/leases?timeout',
+    '/k8s/clusters/c-abc/leases?watch=true',
+  ]);
+});
+
+it('tells of the warnings of an API server, for requests and watches', async () => {
+  const server = createServer((_, answer) => {
+    answer.setHeader('warning', [
+      '299 - "v1beta1 Lease is deprecated"',
+      Buffer.from(
+        '299 - "says \\"no\\", by C:\\\\ and ü" "Mon, 21 Dec 2026 06:00:00 GMT"',
+      ).toString('latin1'),
+    ]);
+    // After a text, Node would write the headers as UTF-8.
+    answer.end(Buffer.from('{}'));
+  });
+  const transport = transportTo(await listen(server), {}, STANDING);
+  const warnings: string[] = [];
+  transport.onWarning = (text) => warnings.push(text);
+  const both = ['v1beta1 Lease is deprecated', 'says "no", by C:\\ and ü'];
+  await transport.request({ method: 'GET', path: '/leases' });
+  expect(warnings).toEqual(both);
+  await transport.openWatch('/leases', {}, 10_000, new AbortController().signal);
+  expect(warnings).toEqual([...both, ...both]);
+});

@@ -1,0 +1,276 @@
+import { createHash } from 'node:crypto';
+import { once } from 'node:events';
+import { createReadStream } from 'node:fs';
+import { Socket } from 'node:net';
+import { PassThrough, Readable, Transform } from 'node:stream';
+import { createGzip } from 'node:zlib';
+import { DatabaseSync } from 'node:sqlite';
+import { describe, expect, expectTypeOf, it } from 'vitest';
+import type { Leasehold, Lock } from '../../../src/index.ts';
+import { Redlock } from '../../../src/adapters/redlock/index.ts';
+import { TestCluster } from '../../../src/testing/index.ts';
+import { failure } from './told.ts';
+
+/** As programs without types write it. */
+type Work = () => unknown;
+type Run = (client: Leasehold, work: Work) => Promise<unknown>;
+
+const JOB = { every: '1h', atMost: '10m' } as const;
+
+const RUNS: Record<string, Run> = {
+  'a lock': (client, work) => client.lock('a').run(work),
+  'a read': (client, work) => client.readWriteLock('a').read.run(work),
+  'a write': (client, work) => client.readWriteLock('a').write.run(work),
+  'several locks': (client, work) => client.lockAll(['a', 'b']).run(work),
+  'a semaphore': (client, work) => client.semaphore('permits', { permits: 1 }).run(work),
+  'a lock of a lock server': (client, work) => client.server('orders').lock('a').run(work),
+  'permits of a lock server': (client, work) =>
+    client.server('orders').semaphore('permits', { permits: 1 }).run(work),
+  'an election': (client, work) => client.election('leader').run(work),
+  'a tick of a job': (client, work) => client.once('report', JOB).tryRun(work),
+  'a lock of redlock': (client, work) =>
+    new Redlock(client).using(['a'], 5_000, async () => Promise.resolve(work())),
+};
+
+async function* rows(): AsyncGenerator<number> {
+  yield await Promise.resolve(1);
+}
+
+it.each(Object.entries(RUNS))(
+  'work of %s that returns a generator is refused, and everything is free again',
+  async (_, run) => {
+    await using cluster = new TestCluster();
+    cluster.server('orders');
+    const { leasehold } = cluster.process('first');
+    const refused = run(leasehold, rows).catch((error: unknown) => error);
+    expect(await cluster.settled(refused)).toEqual(
+      failure('INVALID_ARGUMENT', /read it inside of the work/),
+    );
+    for (const name of ['a', 'b', 'permits']) expect(cluster.holders(name)).toEqual([]);
+    expect(cluster.holders('a', { server: 'orders' })).toEqual([]);
+    expect(cluster.holders('permits', { server: 'orders' })).toEqual([]);
+    expect(cluster.leader('leader')).toBeUndefined();
+  },
+);
+
+it('work of jobs and shards that returns a generator has failed, and is told of', async () => {
+  await using cluster = new TestCluster();
+  const { leasehold, events } = cluster.process('first');
+  const work: Work = rows;
+  void leasehold.once('report', JOB).run(work);
+  void leasehold.shards('orders', { count: 1 }).run(work);
+  await cluster.advance('1h');
+  const error = expect.stringMatching(/^the work has returned an async iterable/) as string;
+  expect(events).toContainEqual(expect.objectContaining({ type: 'run-failed', error }));
+  expect(events).toContainEqual(expect.objectContaining({ type: 'shard-failed', error }));
+});
+
+async function outcomeOf(work: Work): Promise<unknown> {
+  await using cluster = new TestCluster();
+  const { leasehold } = cluster.process('first');
+  const running = leasehold.lock('a').run(work);
+  return await cluster.settled(running.catch((error: unknown) => error));
+}
+
+const OWN = import.meta.filename;
+const endless = (): ReadableStream<string> =>
+  new ReadableStream({ pull: (controller) => controller.enqueue('row') });
+
+describe('refuses, and closes,', () => {
+  it.each<[string, Work]>([
+    ['a generator', function* () {}],
+    ['an object that can only be iterated', () => ({ [Symbol.asyncIterator]: rows })],
+    [
+      'an iterator without a class',
+      () => ({ next: () => Promise.resolve(), [Symbol.asyncIterator]: rows }),
+    ],
+    [
+      'an iterator that cannot be closed',
+      () => ({
+        next: () => Promise.resolve(),
+        [Symbol.asyncIterator]: rows,
+        destroy: () => {
+          throw new Error('it is closed already');
+        },
+      }),
+    ],
+    ['rows of a database', () => new DatabaseSync(':memory:').prepare('SELECT 1').iterate()],
+    ['a stream of the web', endless],
+    ['the body of an answer', () => new Response('rows').body],
+  ])('%s', async (_, work) => {
+    expect(await outcomeOf(work)).toMatchObject({ code: 'INVALID_ARGUMENT' });
+  });
+
+  it('a generator that is half read', async () => {
+    let isClosed = false;
+    const generator = (function* () {
+      try {
+        yield 1;
+        yield 2;
+      } finally {
+        isClosed = true;
+      }
+    })();
+    generator.next();
+    expect(await outcomeOf(() => generator)).toMatchObject({ code: 'INVALID_ARGUMENT' });
+    expect(isClosed).toBe(true);
+  });
+
+  it('a stream', async () => {
+    const stream = createReadStream(OWN);
+    expect(await outcomeOf(() => stream)).toMatchObject({ code: 'INVALID_ARGUMENT' });
+    expect(stream.destroyed).toBe(true);
+  });
+
+  it('a stream whose file does not exist, without an unhandled error', async () => {
+    const stream = createReadStream(`${OWN}.missing`);
+    expect(await outcomeOf(() => stream)).toMatchObject({ code: 'INVALID_ARGUMENT' });
+    await new Promise<void>((resolve) =>
+      stream.closed ? resolve() : stream.once('close', () => resolve()),
+    );
+  });
+
+  it('a stream that others are piped into, with them', async () => {
+    const source = createReadStream(OWN);
+    const work = (): Readable => source.pipe(createGzip()).pipe(new PassThrough());
+    expect(await outcomeOf(work)).toMatchObject({ code: 'INVALID_ARGUMENT' });
+    await (source.closed || once(source, 'close'));
+    expect(source.destroyed).toBe(true);
+  });
+});
+
+/** As `values.map(String)`, which the types of older versions of JavaScript lack. */
+function mapped(values: Iterator<number>): unknown {
+  return Reflect.apply(Reflect.get(values, 'map') as () => unknown, values, [String]);
+}
+
+class Page {
+  readonly rows = [1];
+  readonly [Symbol.asyncIterator] = rows;
+}
+
+describe('returns', () => {
+  it.each<[string, unknown]>([
+    ['an array', [1]],
+    ['an iterator over memory', new Map([[1, 2]]).values()],
+    ['a helper that reads one', mapped([1].values())],
+    ['a set', new Set([1])],
+    ['a page of rows that finds the next ones', new Page()],
+    ['an answer whose body is read later', new Response('rows')],
+    ['a socket', new Socket()],
+    ['a stream to write to', new Transform()],
+    ['a hash', createHash('sha256').update('rows')],
+    ['generators with a name', { rows: rows() }],
+    ['a function', rows],
+    ['null', null],
+  ])('%s', async (_, value) => {
+    expect(await outcomeOf(() => value)).toBe(value);
+  });
+
+  it('what refuses to be looked at, as a checked configuration does', async () => {
+    const strict = new Proxy(
+      {},
+      {
+        get(_, key) {
+          if (key === 'then') return undefined;
+          throw new ReferenceError(`there is no setting ${String(key)}`);
+        },
+      },
+    );
+    expect((await outcomeOf(() => strict)) === strict).toBe(true);
+  });
+
+  it('an object whose properties load others when they are read, and reads none', async () => {
+    let isRead = false;
+    const page = {
+      get next() {
+        isRead = true;
+        return undefined;
+      },
+    };
+    expect((await outcomeOf(() => page)) === page).toBe(true);
+    expect(isRead).toBe(false);
+  });
+
+  it('a stream that has ended, or was destroyed', async () => {
+    const ended = Readable.from(['row']).resume();
+    await once(ended, 'end');
+    expect(await outcomeOf(() => ended)).toBe(ended);
+    const destroyed = createReadStream(OWN).destroy();
+    expect(await outcomeOf(() => destroyed)).toBe(destroyed);
+  });
+});
+
+it('the compiler says the same, and knows what is right', () => {
+  const programs = async (lock: Lock, client: Leasehold): Promise<void> => {
+    // @ts-expect-error -- an async generator
+    await lock.run(rows);
+    // @ts-expect-error -- a promise of one
+    await lock.run(async () => Promise.resolve(rows()));
+    // @ts-expect-error -- a generator
+    await lock.run(function* () {});
+    // @ts-expect-error -- what can only be iterated
+    await lock.run((): AsyncIterable<number> => rows());
+    // @ts-expect-error -- a generator in some cases
+    await lock.run(() => (lock.name === '' ? undefined : rows()));
+    // @ts-expect-error -- a semaphore
+    await client.semaphore('a', { permits: 1 }).run(rows);
+    // @ts-expect-error -- several locks
+    await client.lockAll(['a']).run(rows);
+    // @ts-expect-error -- an election
+    await client.election('a').run(rows);
+    // @ts-expect-error -- the ticks of a job
+    await client.once('a', JOB).run(rows);
+    // @ts-expect-error -- one run of a job
+    await client.once('a', JOB).tryRun(rows);
+    // @ts-expect-error -- the work of shards
+    await client.shards('a', { count: 1 }).run(rows);
+    // @ts-expect-error -- a lock of redlock
+    await new Redlock(client).using(['a'], 1, async () => Promise.resolve(rows()));
+
+    expectTypeOf(await lock.run(async ({ fence }) => Promise.resolve(fence))).toBeBigInt();
+    expectTypeOf(await lock.run(JSON.parse.bind(JSON, '1', undefined))).toBeAny();
+    expectTypeOf(await lock.run((): unknown => 1)).toBeUnknown();
+    expectTypeOf(lock.run(() => undefined)).toEqualTypeOf<Promise<undefined>>();
+    expectTypeOf(lock.run((): void => undefined)).toEqualTypeOf<Promise<void>>();
+    expectTypeOf(lock.run((): never => process.exit())).toEqualTypeOf<Promise<never>>();
+    expectTypeOf(await lock.run(() => new Map<number, 1>().keys())).toExtend<Iterator<number>>();
+    expectTypeOf(await lock.run(() => Readable.from([]))).toEqualTypeOf<Readable>();
+    expectTypeOf(await lock.run(async () => fetch('/'))).toEqualTypeOf<Response>();
+    const mutex: { run<T>(work: () => Promise<T>): Promise<T> } = lock;
+    const fake: Pick<Lock, 'run'> = { run: async (work) => work(await lock.acquire()) };
+    await Promise.all([under(mutex.run.bind(mutex)), under((work) => fake.run(work))]);
+    async function under<T>(run: (work: () => Promise<T>) => Promise<T>): Promise<T> {
+      return run(async () => lock.run(work<T>));
+    }
+  };
+  expect(programs).toBeTypeOf('function');
+});
+
+declare function work<T>(): Promise<T>;
+
+/** Generic functions, as many programs have them around `run`. */
+export class Generic<Key, Value extends object> {
+  readonly #values = new Map<Key, Value>();
+  readonly #lock: Lock;
+
+  constructor(lock: Lock) {
+    this.#lock = lock;
+  }
+
+  get(key: Key): Promise<Value | undefined> {
+    return this.#lock.run(() => this.#values.get(key));
+  }
+
+  all<T>(each: (value: Value) => T): Promise<T[]> {
+    return this.#lock.run(() => [...this.#values.values()].map(each));
+  }
+
+  around<Args extends unknown[], T>(call: (...args: Args) => Promise<T>) {
+    return (...args: Args): Promise<T> => this.#lock.run(() => call(...args));
+  }
+
+  field<Field extends keyof Value>(value: Value, field: Field): Promise<Value[Field]> {
+    return this.#lock.run(() => value[field]);
+  }
+}

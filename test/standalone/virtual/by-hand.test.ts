@@ -1,0 +1,297 @@
+import { describe, expect, it } from 'vitest';
+import { firstAbort } from '../../../src/util/abort.ts';
+import { HOLDER_PREFIX } from '../../../src/protocol/record.ts';
+import type { Held } from '../../../src/primitives/lock/held.ts';
+import type { VirtualProcess } from '../sim/world/process.ts';
+import { FAILS, TTL, must, rejection, on, sessionOf } from './world/helpers.ts';
+import { contended, locked } from './world/locked.ts';
+import { World } from './world/world.ts';
+
+const HOUR = 3_600_000;
+/** Its session goes on although nobody needs it. */
+const RESTLESS = { restAfter: Infinity };
+
+/** Process `a` has released lock `x`, and a restore has brought its entry back. Returns the hold that has ended. */
+async function broughtBack({ time, store, a }: World): Promise<Held> {
+  const held = await time.settled(a.acquire('x'));
+  const copy = must(store.peek('x'));
+  await time.settled(held.release());
+  store.create({ ...copy, metadata: { ...copy.metadata } }, { manager: 'velero' });
+  return held;
+}
+
+describe('by hand', () => {
+  it('a lock that is deleted is not held by whoever made it before that, and learns of it late', async () => {
+    const { world, time, b, c, held: first } = await locked();
+    const [ofB, ofC] = [b.acquire('x'), c.acquire('x')];
+    await time.advance(5_000);
+    world.injectOnce(on('b', 'create', 'x'), { kind: 'slow', there: 1, back: 3_000 });
+    world.injectOnce(on('c', 'create', 'x'), { kind: 'slow', there: 500, back: 1 });
+    world.store.removeByHand('x');
+    await time.advance(100);
+    expect(first.valid).toBe(false);
+    expect(world.holders('x')).toHaveLength(1);
+    // Made by b, which has not been told so yet.
+    world.store.removeByHand('x');
+    const held = await time.settled(ofC, 2_000);
+    const robbed = await time.settled(ofB, 5_000);
+    await time.advance(1);
+    expect(held.valid).toBe(true);
+    expect(robbed.valid).toBe(false);
+    expect(robbed.signal.reason).toMatchObject({ code: 'LOST' });
+  });
+
+  it('a lock that is deleted under its holder is LOST', async () => {
+    const { world, time, b, held } = await locked();
+    await time.advance(2_000);
+    world.store.removeByHand('x');
+    await time.advance(10);
+    expect(held.valid).toBe(false);
+    expect(held.signal.reason).toMatchObject({ code: 'LOST' });
+    const next = await time.settled(b.acquire('x'));
+    await time.settled(held.release());
+    expect(next.valid).toBe(true);
+  });
+
+  it('a lock that is deleted under its waiters goes to the first that finds it', async () => {
+    const { world, time, b, c } = await locked();
+    const waiting = [b.acquire('x'), c.acquire('x')];
+    await time.advance(2_000);
+    world.store.removeByHand('x');
+    await world.passOn(Promise.race(waiting), 1_000);
+    await time.settled(Promise.all(waiting), 2_000);
+  });
+
+  it('a session that is deleted ends its holds', async () => {
+    const { world, time, a, held } = await locked();
+    world.store.removeByHand(sessionOf(world, 'a').metadata.name);
+    await time.advance(TTL / 3 + 100);
+    expect(held.valid).toBe(false);
+    expect(a.eventsOf('session-lost')[0]?.reason).toBe('deleted');
+  });
+
+  it('a session that is made again is another one, also for its owner', async () => {
+    const { world, time, held, waiting } = await contended(1_000);
+    const { metadata, spec } = sessionOf(world, 'a');
+    const { name, labels } = metadata;
+    world.store.removeByHand(name);
+    world.store.create({
+      metadata: { name, ...(labels ? { labels } : {}) },
+      ...(spec && { spec }),
+    });
+    await time.advance(TTL / 3 + 100);
+    expect(held.valid).toBe(false);
+    await time.settled(waiting, 2 * TTL);
+  });
+
+  it('a session whose duration is shortened counts for as long as its entries say', async () => {
+    const { world, time, a, held, waiting } = await contended(1_000);
+    const { name } = sessionOf(world, 'a').metadata;
+    world.store.editByHand(name, {}, { leaseDurationSeconds: 1 });
+    // Before it can write the right one again.
+    await world.standstill(a, TTL / 2);
+    expect(held.valid).toBe(true);
+    expect(world.queue('x')).toHaveLength(1);
+    await time.settled(held.release());
+    await time.settled(waiting);
+  });
+
+  it('an entry that is brought back is challenged, disowned and dropped', async () => {
+    const { world, time, a, b } = new World();
+    const kept = await time.settled(a.acquire('kept'));
+    await broughtBack(world);
+    const next = await time.settled(b.acquire('x'), 3 * TTL);
+    expect(b.eventsOf('challenge').length).toBeGreaterThan(0);
+    expect(a.eventsOf('void').map(({ why }) => why)).toEqual(['challenged']);
+    expect(next.valid).toBe(true);
+    expect(kept.valid).toBe(true);
+    expect(sessionOf(world, 'a').metadata.annotations).not.toHaveProperty(
+      'leasehold.dev/challenge',
+    );
+  });
+
+  it.each(['acquire', 'tryAcquire'] as const)(
+    'a restored etcd gives out old versions again: what %s takes is given back',
+    async (how) => {
+      const { world, time, a } = new World();
+      const { revision } = world.store;
+      const first = await time.settled(a.acquire('x'));
+      for (let edit = 0; edit < 50; edit += 1) {
+        world.store.editByHand('x', { labels: { edited: String(edit) } });
+      }
+      await time.settled(first.release());
+      // All but the session, which was made before.
+      world.restore(revision + 1);
+      const held = await time.settled(a[how]('x'));
+      await time.settled(held?.release() ?? Promise.resolve());
+      expect(world.store.peek('x')).toBeUndefined();
+    },
+  );
+
+  /** As it is when etcd gives out a version again: an hour ago `a` has renewed over a revocation that `b` has seen. */
+  async function revived(): Promise<World> {
+    const { world, time, store } = new World();
+    const [a, b] = [world.process('a', RESTLESS), world.process('b', RESTLESS)];
+    const first = await time.settled(a.acquire('x'));
+    const waiting = b.acquire('x');
+    await time.advance(5_000);
+    const { metadata, spec } = sessionOf(world, 'a');
+    store.editByHand(metadata.name, {}, { holderIdentity: '' });
+    await time.advance(100);
+    store.editByHand(metadata.name, {}, { holderIdentity: spec?.holderIdentity ?? '' });
+    const taken = await time.settled(waiting, 1_000);
+    expect(first.valid).toBe(false);
+    await time.settled(taken.release());
+    await time.advance(HOUR);
+    return world;
+  }
+
+  it('a session that lives again after its revocation is left what it has, after an hour', async () => {
+    const { world, time, a, b } = await revived();
+    const again = await time.settled(a.acquire('x'));
+    const next = b.acquire('x');
+    await time.advance(3 * TTL);
+    expect(again.valid).toBe(true);
+    await time.settled(again.release());
+    // Once it has died it is found dead as any other.
+    await world.passOn(next);
+    await time.settled(a.acquire('x'));
+    a.crash();
+    await time.settled(b.acquire('x'), TTL + 3_000);
+  });
+
+  it('it runs its job alone then, and is a party of barriers', async () => {
+    const { time, a, b } = await revived();
+    const runs: string[] = [];
+    const job = (process: VirtualProcess): void => {
+      const { name, schedules } = process;
+      const every = schedules.job('report', { every: '1m', atMost: '10m' });
+      void every.run(({ signal }) => {
+        runs.push(name);
+        return firstAbort(signal);
+      });
+    };
+    job(a);
+    await time.advance(61_000);
+    job(b);
+    await time.advance(3 * 60_000);
+    expect(runs).toEqual(['a']);
+    const parties = [a, b].map((one) => one.shared.barrier('phase', { parties: 2 }).arrive());
+    await time.settled(Promise.all(parties), 5_000);
+    await time.settled(Promise.all([a.close(), b.close()]));
+  });
+
+  it('whether a dead one lives again is asked later and later, while that cannot be read', async () => {
+    const { world, time, a, b } = await revived();
+    await time.settled(a.acquire('x'));
+    const session = sessionOf(world, 'a').metadata.name;
+    const heal = world.injectEach(
+      (request) => (['get', 'replace'] as const).some((verb) => on('b', verb, session)(request)),
+      FAILS,
+    );
+    const waiting = b.acquire('x');
+    a.crash();
+    await time.advance(TTL);
+    const tries = (await world.sentWithin(10_000)).filter(on('b', 'replace', session));
+    expect(tries.length).toBeLessThan(10);
+    heal();
+    await time.settled(waiting, TTL);
+  });
+
+  it('an entry that its holder cannot read any more is taken out by its release', async () => {
+    const { time, store, b, held } = await locked();
+    const [holder = ''] = Object.keys(must(store.peek('x')).metadata.annotations ?? {});
+    store.editByHand('x', { annotations: { [holder]: 'v=1  edited' } });
+    await time.advance(100);
+    await time.settled(held.release());
+    expect(store.peek('x')).toBeUndefined();
+    await time.settled(b.acquire('x'));
+  });
+
+  it('an entry that is brought back is asked about behind others of which nobody asks', async () => {
+    const { world, time } = new World();
+    const processes = ['a', 'b', 'c', 'd'].map((name) => world.process(name, RESTLESS));
+    const held = await time.settled(world.a.acquire('x'));
+    const waits = processes.slice(1).map(async (process) => (await process.acquire('x')).release());
+    await time.advance(1_000);
+    const record = structuredClone(must(world.store.peek('x')));
+    await time.settled(held.release());
+    await time.settled(Promise.all(waits));
+    const { name, labels, annotations } = record.metadata;
+    world.store.create({
+      metadata: { name, ...(labels ? { labels } : {}), ...(annotations ? { annotations } : {}) },
+      ...(record.spec ? { spec: record.spec } : {}),
+    });
+    // Those before it in the queue are of processes that live, and have given them up.
+    await time.settled(world.process('e').acquire('x'), 24 * TTL);
+  });
+
+  it('is asked about soon by whoever has come to the front', async () => {
+    const { world, time, a } = new World();
+    await time.settled(a.acquire('kept'));
+    await broughtBack(world);
+    for (let before = 0; before < 9; before += 1) {
+      void rejection(world.process(`w${String(before)}`).acquire('x', { timeout: 5_000 }));
+    }
+    await time.advance(1_000);
+    await time.settled(world.process('last').acquire('x'), 3 * TTL);
+  });
+
+  it('a challenge of an entry that is current changes nothing', async () => {
+    const { time, a, b, held, waiting } = await contended(20 * TTL);
+    expect(b.eventsOf('challenge').length).toBeGreaterThan(0);
+    expect(a.eventsOf('void')).toEqual([]);
+    expect(held.valid).toBe(true);
+    await time.settled(held.release());
+    await time.settled(waiting, 1_000);
+  });
+
+  it('a challenge of an attempt that is still to come does not end that', async () => {
+    const { world, time, a, b } = new World();
+    await world.passOn(a.acquire('x'));
+    const { name } = sessionOf(world, 'a').metadata;
+    const next = `${name.slice('a-'.length)}-2`;
+    world.store.editByHand(name, { annotations: { 'leasehold.dev/challenge': next } });
+    await time.advance(TTL / 3 + 100);
+    await time.settled(a.acquire('x'));
+    expect(world.holders('x')).toEqual([next]);
+    expect(await time.settled(b.tryAcquire('x'))).toBeUndefined();
+  });
+
+  it('an entry that is brought back is seen at once by a process that waits itself', async () => {
+    const { world, time, a } = new World();
+    const held = await broughtBack(world);
+    await time.advance(10);
+    const { value: next, took } = await world.timed(a.acquire('x'), 3 * TTL);
+    expect(took).toBeLessThan(3_000);
+    expect(next.fence).toBeGreaterThan(held.fence);
+  });
+
+  it('a void id on the session makes an entry as good as dead', async () => {
+    const { world, time, b, held } = await locked();
+    const copy = must(world.store.peek('x')).metadata.annotations ?? {};
+    await time.settled(held.release());
+    const [key = ''] = Object.keys(copy);
+    world.store.editByHand(sessionOf(world, 'a').metadata.name, {
+      annotations: { 'leasehold.dev/void': key.slice(HOLDER_PREFIX.length) },
+    });
+    const metadata = { name: 'x', annotations: copy, labels: { 'leasehold.dev/role': 'lock' } };
+    world.store.create({ metadata }, { manager: 'velero' });
+    await time.settled(b.acquire('x'), 5_000);
+  });
+
+  it('constant edits of labels do not stop a release, nor a handover', async () => {
+    const { world, time, held, waiting } = await contended(2_000);
+    const edit = () => world.store.editByHand('x', { labels: { edited: String(time.now) } });
+    // Each request of the releaser meets a version that it does not know.
+    world.inject((request) => {
+      if (request.process !== 'a' || request.name !== 'x') return undefined;
+      time.schedule(0.9, edit);
+      return { kind: 'slow', there: 1, back: 1 };
+    });
+    await time.settled(held.release(), 1_000);
+    expect(world.requests.filter(on('a', 'replace', 'x')).length).toBeGreaterThanOrEqual(5);
+    const next = await time.settled(waiting, 10_000);
+    expect(next.valid).toBe(true);
+  });
+});

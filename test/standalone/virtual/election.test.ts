@@ -1,0 +1,340 @@
+import { describe, expect, it } from 'vitest';
+import { firstAbort } from '../../../src/util/abort.ts';
+import type { Leadership } from '../../../src/primitives/election/term.ts';
+import { editInLoop } from '../sim/life/edit-loop.ts';
+import { notesOf } from '../unit/notes-of.ts';
+import { candidate, contested, led, leaseOf, unled } from './world/candidates.ts';
+import { guardSays, on, rejection } from './world/helpers.ts';
+import { LEASE_DURATION, RENEW_DEADLINE, RETRY_PERIOD } from './world/times.ts';
+import { World } from './world/world.ts';
+
+describe('an election', () => {
+  it('without a leader is won by one CREATE, as client-go writes it', async () => {
+    const { world, time, term } = await led();
+    expect(world.requestsOn('controller').filter((sent) => sent !== 'a watch')).toEqual([
+      'a create',
+    ]);
+    expect(term.valid).toBe(true);
+    expect(leaseOf(world).spec).toEqual({
+      holderIdentity: 'a_1',
+      leaseDurationSeconds: 15,
+      acquireTime: expect.any(String) as string,
+      renewTime: expect.any(String) as string,
+      leaseTransitions: 0,
+    });
+    expect(leaseOf(world).metadata.labels).toBeUndefined();
+    const before = world.requests.length;
+    await time.advance(60_000);
+    const renewals = world.requestsOn('controller', before);
+    expect(renewals.length).toBeGreaterThanOrEqual(29);
+    expect(renewals.every((sent) => sent === 'a replace')).toBe(true);
+    expect(term.validFor).toBeGreaterThan(RENEW_DEADLINE - RETRY_PERIOD - 100);
+  });
+
+  it('whose leader is dead is taken over after the lease duration, and not before', async () => {
+    const { world, time, a, term, waiting } = await contested(60_000);
+    a.process.crash();
+    const crashedAt = time.now;
+    const next = await time.settled(waiting, 60_000);
+    const took = time.now - crashedAt;
+    expect(took).toBeGreaterThan(LEASE_DURATION - RETRY_PERIOD - 100);
+    expect(took).toBeLessThan(LEASE_DURATION + 1_000);
+    expect(next.fence).toBeGreaterThan(term.fence);
+    expect(leaseOf(world).spec).toMatchObject({ holderIdentity: 'b_1', leaseTransitions: 1 });
+  });
+
+  it('is handed over within milliseconds by a resignation', async () => {
+    const { world, time, term, waiting } = await contested(5_000);
+    const resignedAt = time.now;
+    const resigning = term.resign();
+    expect(term.valid).toBe(false);
+    expect(term.signal.reason).toMatchObject({ code: 'ABORTED' });
+    await time.settled(waiting);
+    expect(time.now - resignedAt).toBeLessThan(10);
+    await time.settled(resigning);
+    expect(leaseOf(world).spec).toMatchObject({ holderIdentity: 'b_1', leaseTransitions: 1 });
+  });
+
+  it('is given up over another connection if the one that there was is dead', async () => {
+    const { time, a, term, waiting } = await contested(5_000);
+    a.process.host.cut = true;
+    const resigning = term.resign();
+    await time.advance(100);
+    a.process.host.cut = false;
+    await time.settled(Promise.all([waiting, resigning]), RENEW_DEADLINE / 2);
+  });
+
+  it('leaves a free Lease behind when nobody stands', async () => {
+    const { world, time, a, term } = await led();
+    await time.settled(term.resign());
+    expect(leaseOf(world).spec).toMatchObject({ holderIdentity: '', leaseDurationSeconds: 1 });
+    await time.settled(a.process.close());
+    await time.advance(1);
+    expect(a.process.host.timers).toBe(0);
+  });
+
+  it('goes to the candidate whom the leader names, if it comes within a retry period', async () => {
+    for (const named of ['c_1', 'nobody']) {
+      const { world, time, b, term } = await led();
+      const c = candidate(world, 'c');
+      const leaders: string[] = [];
+      const stand = async (who: ReturnType<typeof candidate>): Promise<Leadership> => {
+        const next = await who.lead();
+        leaders.push(next.identity);
+        return next;
+      };
+      void stand(b);
+      await time.advance(1_000);
+      const transferredAt = time.now;
+      await time.settled(term.transfer(named));
+      await time.advance(500);
+      if (named === 'c_1') void stand(c);
+      await time.runUntil(() => leaders.length === 1, 10_000);
+      expect(leaders).toEqual([named === 'c_1' ? 'c_1' : 'b_1']);
+      if (named === 'nobody') {
+        expect(time.now - transferredAt).toBeGreaterThanOrEqual(RETRY_PERIOD);
+        expect(time.now - transferredAt).toBeLessThan(RETRY_PERIOD + 100);
+      }
+      expect(notesOf(leaseOf(world))).toEqual({});
+    }
+  });
+
+  it('goes to the candidate whom the leader names, also if its work resigns when it is told', async () => {
+    const { world, time, b, term } = await led();
+    const c = candidate(world, 'c');
+    void b.lead();
+    const wanted = c.lead();
+    await time.advance(1_000);
+    term.signal.addEventListener('abort', () => void term.resign(), { once: true });
+    await time.settled(term.transfer('c_1'));
+    await time.settled(wanted, 1_000);
+    expect(world.requests.filter(on('a', 'replace'))).toHaveLength(1);
+  });
+
+  it('stands an outage that is shorter than the renew deadline', async () => {
+    const { world, time, a, b, term } = await led();
+    void b.lead();
+    for (let round = 0; round < 5; round += 1) {
+      await time.advance(20_000);
+      await world.outage(a.process, RENEW_DEADLINE - RETRY_PERIOD - 1_500);
+    }
+    await time.advance(20_000);
+    expect(term.valid).toBe(true);
+  });
+
+  it('is lost at the renew deadline by the own clock, before anybody takes over', async () => {
+    const { time, a, term, waiting } = await contested(30_000);
+    a.process.host.cut = true;
+    const cutAt = time.now;
+    await time.settled(firstAbort(term.signal));
+    const lostAt = time.now;
+    expect(lostAt - cutAt).toBeGreaterThan(RENEW_DEADLINE - RETRY_PERIOD - 100);
+    expect(lostAt - cutAt).toBeLessThanOrEqual(RENEW_DEADLINE);
+    expect(term.signal.reason).toMatchObject({ code: 'LOST' });
+    await time.settled(waiting);
+    expect(time.now - lostAt).toBeGreaterThanOrEqual(LEASE_DURATION - RENEW_DEADLINE);
+  });
+
+  it('stands edits of labels by others', async () => {
+    const { world, time, term } = await led();
+    for (let edits = 0; edits < 20; edits += 1) {
+      await time.advance(700);
+      world.store.editByHand('controller', { labels: { edits: String(edits) } });
+    }
+    expect(term.valid).toBe(true);
+    expect(leaseOf(world).metadata.labels).toEqual({ edits: '19' });
+  });
+
+  it('takes over from a dead leader although people edit its labels', async () => {
+    const { world, time, a, b } = await led();
+    a.process.crash();
+    editInLoop(world, 'controller', () => 900);
+    await time.settled(b.lead(), LEASE_DURATION + 3_000);
+  });
+
+  it('waits for its own lease duration although somebody shortens that of the leader', async () => {
+    const { world, a, term } = await contested(5_000);
+    world.store.editByHand('controller', {}, { leaseDurationSeconds: 1 });
+    // Before it can write the right one again.
+    await world.standstill(a.process, 6_000);
+    expect(term.valid).toBe(true);
+    expect(leaseOf(world).spec?.holderIdentity).toBe('a_1');
+  });
+
+  it('asks a guard that says later once a second at most, and tells of that once', async () => {
+    const { world, time, a, b } = await led();
+    a.process.crash();
+    const waiting = b.lead();
+    const isTaking = on('b', 'replace');
+    let until: number | undefined;
+    world.inject((request) => {
+      if (!isTaking(request)) return undefined;
+      until ??= time.now + 20_000;
+      return time.now < until ? guardSays('held') : undefined;
+    });
+    await time.settled(waiting, 45_000);
+    expect(world.requests.filter(isTaking).length).toBeLessThanOrEqual(22);
+    expect(b.process.eventsOf('api-trouble')).toHaveLength(1);
+  });
+
+  it('tells of each trouble once, however often it is read meanwhile', async () => {
+    const { world, time, a, b } = await led();
+    a.process.crash();
+    const waiting = b.lead();
+    const stop = world.injectEach(on('b', 'replace'), { kind: 'refuse', status: 429 });
+    await time.advance(60_000);
+    expect(b.process.eventsOf('api-trouble')).toHaveLength(1);
+    stop();
+    await time.settled((await time.settled(waiting)).resign());
+    const c = candidate(world, 'c');
+    await time.settled(c.lead());
+    void rejection(b.lead());
+    await time.advance(10_000);
+    c.process.crash();
+    world.injectEach(on('b', 'replace'), { kind: 'refuse', status: 429 });
+    await time.advance(60_000);
+    expect(b.process.eventsOf('api-trouble')).toHaveLength(2);
+  });
+
+  it('knows its own writes again whose answers were lost', async () => {
+    const given = new World();
+    given.injectOnce(on('a', 'create'), { kind: 'lose-answer', after: 50 });
+    const { world, time, a, b, term } = await led(given);
+    expect(world.requests.filter(on('a', 'create'))).toHaveLength(1);
+    const waiting = b.lead();
+    await time.advance(1_000);
+    a.process.crash();
+    world.injectOnce(on('b', 'replace'), { kind: 'lose-answer', after: 50 });
+    const next = await time.settled(waiting, 30_000);
+    expect(next.fence).toBeGreaterThan(term.fence);
+    expect(leaseOf(world).spec?.leaseTransitions).toBe(1);
+    await time.advance(30_000);
+    expect(next.valid).toBe(true);
+  });
+
+  it('is led soon by who has won it on a connection that died before the answer', async () => {
+    const { world, time, term, waiting: winning } = await contested(1_000);
+    world.injectOnce(on('b', 'replace'), { kind: 'lose-answer' });
+    await time.settled(term.resign());
+    await time.settled(winning, RENEW_DEADLINE / 2 + 500);
+  });
+
+  it('is led for the renew deadline from the write that won it, however late that is found', async () => {
+    const { world, time, b, term, waiting: winning } = await contested(1_000);
+    let sentAt = 0;
+    world.injectOnce(on('b', 'replace'), { kind: 'lose-answer', after: 3_000 }, () => {
+      sentAt = time.now;
+      for (const watch of b.process.requests.watches) watch.silence();
+    });
+    await time.settled(term.resign());
+    const next = await time.settled(winning);
+    b.process.host.cut = true;
+    await time.settled(firstAbort(next.signal));
+    expect(time.now - sentAt).toBeCloseTo(RENEW_DEADLINE);
+  });
+
+  it('that was won by a write whose answer was lost is given back by who has given up meanwhile', async () => {
+    const { world, time, a, b } = unled();
+    world.injectOnce(on('a', 'create'), { kind: 'lose-answer', after: 2_000 });
+    const campaign = rejection(a.lead());
+    await time.advance(1_000);
+    const next = b.lead();
+    await time.settled(a.process.close());
+    expect(await time.settled(campaign)).toMatchObject({ code: 'CLOSED' });
+    await time.settled(next, 3_000);
+  });
+
+  it('is given back for every campaign that was given up before its client is closed', async () => {
+    const { world, time, a } = unled();
+    world.injectOnce(on('a', 'create'), { kind: 'slow', there: 3_000, back: 1 });
+    const stop = new AbortController();
+    const campaign = rejection(a.election.acquire({ signal: stop.signal }));
+    await time.advance(1_000);
+    stop.abort();
+    await time.settled(campaign);
+    await time.settled(rejection(a.election.acquire({ signal: stop.signal })));
+    await time.settled(a.process.close());
+    expect(leaseOf(world).spec?.holderIdentity).toBe('');
+  });
+
+  it('ends a term whose Lease was taken or deleted by hand', async () => {
+    const { world, time, a, term } = await led();
+    const taken = { ...leaseOf(world), spec: { holderIdentity: 'thief' } };
+    world.store.replace(taken, { manager: 'kubectl-edit' });
+    await time.advance(RETRY_PERIOD + 100);
+    expect(term.valid).toBe(false);
+    expect(a.process.eventsOf('leadership-lost')[0]?.reason).toBe('taken');
+    world.store.removeByHand('controller');
+    const next = await time.settled(a.lead(), 1_000);
+    world.store.removeByHand('controller');
+    await time.advance(RETRY_PERIOD + 100);
+    expect(next.signal.reason).toMatchObject({ code: 'LOST' });
+  });
+
+  it('ends a term that was freed by hand, also where the next leader has the same identity', async () => {
+    const { world, time } = new World();
+    const options = { identity: 'web-0' };
+    // Not watched by the invariants: until its next renewal the first one believes to lead.
+    const term = await time.settled(candidate(world, 'a', options).election.acquire());
+    const next = candidate(world, 'b', options).election.acquire();
+    await time.advance(1_000);
+    world.store.editByHand('controller', {}, { holderIdentity: '' });
+    await time.settled(next, 1_000);
+    await time.advance(RETRY_PERIOD + 100);
+    expect(term.valid).toBe(false);
+  });
+
+  it('does not touch a Lease of the coordinated leader election', async () => {
+    const { world, time } = new World();
+    const lease = {
+      metadata: { name: 'controller' },
+      spec: { strategy: 'OldestEmulationVersion' },
+    };
+    world.store.create(lease, { manager: 'kube-scheduler' });
+    const error = await time.settled(rejection(candidate(world, 'a').lead()));
+    expect(error).toMatchObject({ code: 'FOREIGN_LEASE' });
+  });
+
+  it.each(['state', 'lock', 'session'])(
+    'does not take a %s of the same name, free or expired as it looks',
+    async (role) => {
+      const labels = { 'leasehold.dev/role': role };
+      const { world, time, a } = unled();
+      for (const holderIdentity of ['', 'somebody']) {
+        const spec = { holderIdentity, leaseDurationSeconds: 1, leaseTransitions: 0 };
+        world.store.create({ metadata: { name: 'controller', labels }, spec });
+        const before = world.store.peek('controller');
+        for (const use of [a.lead(), a.election.observe().next()]) {
+          const error = await time.settled(rejection(use));
+          expect(error).toMatchObject({ code: 'FOREIGN_LEASE' });
+        }
+        await time.advance(60_000);
+        expect(world.store.peek('controller')).toEqual(before);
+        world.store.removeByHand('controller');
+      }
+    },
+  );
+
+  it('is left alone by what keeps its state in a Lease of the same name', async () => {
+    const { world, time, b, term } = await led();
+    const { shared, schedules } = b.process;
+    for (const use of [
+      shared.counter('controller').add(1),
+      shared.latch('controller', { count: 1 }).countDown(),
+      shared.barrier('controller', { parties: 1 }).arrive(),
+      schedules.job('controller', { every: '1m', atMost: '1m' }).tryRun(() => undefined),
+    ]) {
+      expect(await time.settled(rejection(use))).toMatchObject({ code: 'FOREIGN_LEASE' });
+    }
+    expect(term.valid).toBe(true);
+    expect(leaseOf(world).spec).toMatchObject({ holderIdentity: 'a_1' });
+  });
+
+  it('is won by a candidate that stood still only if the leader is dead', async () => {
+    const { world, time, b, term } = await contested(10_000);
+    await world.standstill(b.process, 60_000);
+    await time.advance(60_000);
+    expect(term.valid).toBe(true);
+    expect(b.election.leadership).toBeUndefined();
+  });
+});

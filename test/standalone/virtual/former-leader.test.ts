@@ -1,0 +1,180 @@
+import { describe, expect, it } from 'vitest';
+import type { Election } from '../../../src/primitives/election/election.ts';
+import type { Leadership } from '../../../src/primitives/election/term.ts';
+import type { VirtualProcess } from '../sim/world/process.ts';
+import { candidate, contested, led, leaseOf } from './world/candidates.ts';
+import { on, sleep } from './world/helpers.ts';
+import { LEASE_DURATION } from './world/times.ts';
+import { World } from './world/world.ts';
+import { firstAbort } from '../../../src/util/abort.ts';
+
+const OUTAGE = 13_000;
+
+interface Term {
+  readonly at: number;
+  readonly fence: bigint;
+}
+
+/** A process that leads whenever it can; its work takes `stopsAfter` to end. */
+function runs(world: World, process: VirtualProcess, identity: string, stopsAfter = 0): Term[] {
+  const terms: Term[] = [];
+  let working = 0;
+  const work = async ({ signal, fence }: Leadership): Promise<void> => {
+    working += 1;
+    expect(working).toBe(1);
+    terms.push({ at: world.time.now, fence });
+    await firstAbort(signal);
+    await sleep(world, stopsAfter);
+    working -= 1;
+  };
+  process
+    .election('controller', { identity })
+    .run(work)
+    .catch((error: unknown) => world.fail(error));
+  return terms;
+}
+
+/** Process `a` has led for half a minute. */
+async function leading(identity: string, stopsAfter?: number) {
+  const world = new World();
+  const terms = runs(world, world.a, identity, stopsAfter);
+  await world.time.advance(30_000);
+  return Object.assign(world, { terms });
+}
+
+describe('a former leader', () => {
+  it('leads again as soon as the API server is back, with a higher fence', async () => {
+    const { world, time, a, terms } = await leading('a');
+    await world.outage(a, OUTAGE);
+    const backAt = time.now;
+    await time.runUntil(() => terms.length === 2, 1_500);
+    const [first, second] = terms.map(({ fence }) => fence);
+    expect(second).toBeGreaterThan(first ?? 0n);
+    expect(time.now).toBeLessThan(backAt + 1_500);
+  });
+
+  it('leads again by the last renewal that arrived, although no answer to it did', async () => {
+    const { world, time, a, terms } = await leading('a');
+    const { renewTime } = leaseOf(world).spec ?? {};
+    world.injectOnce(on('a', 'replace'), { kind: 'lose-answer', after: 5_000 });
+    const isRenewed = (): boolean => leaseOf(world).spec?.renewTime !== renewTime;
+    await time.runUntil(isRenewed, 3_000);
+    await world.outage(a, OUTAGE);
+    await time.runUntil(() => terms.length === 2, 1_500);
+  });
+
+  it('does not begin anew before its work has ended', async () => {
+    const { world, time, a, terms } = await leading('a', 8_000);
+    const cutAt = time.now;
+    await world.outage(a, OUTAGE);
+    await time.runUntil(() => terms.length === 2, 10_000);
+    // The term ends 8 s after the last renewal at the earliest.
+    expect(time.now).toBeGreaterThan(cutAt + 16_000);
+  });
+
+  it('that holds the term itself waits from its last renewal on, as the work may go on', async () => {
+    const { world, time, a } = await led();
+    await time.advance(30_000);
+    const cutAt = time.now;
+    await world.outage(a.process, OUTAGE);
+    await time.settled(a.lead(), LEASE_DURATION);
+    expect(time.now).toBeGreaterThan(cutAt + LEASE_DURATION - 2_100);
+    expect(time.now).toBeLessThan(cutAt + LEASE_DURATION + 1_000);
+  });
+
+  it('does not take the Lease of another process that has the same identity', async () => {
+    const { world, time, a, b, terms } = await leading('same');
+    a.host.cut = true;
+    const others = runs(world, b, 'same');
+    await time.runUntil(() => others.length === 1, 20_000);
+    a.host.cut = false;
+    b.crash();
+    const crashedAt = time.now;
+    await time.runUntil(() => terms.length === 2, 30_000);
+    expect(time.now).toBeGreaterThan(crashedAt + LEASE_DURATION - 100);
+  });
+
+  it('does not take a Lease that another process renews under its identity', async () => {
+    const { world, time, a, terms } = await leading('same');
+    a.host.cut = true;
+    await time.advance(OUTAGE);
+    // As client-go does that finds its own name there.
+    const lease = leaseOf(world);
+    const renewTime = '2026-01-01T01:00:00.000000Z';
+    world.store.replace({ ...lease, spec: { ...lease.spec, renewTime } }, { manager: 'elector' });
+    const renewedAt = time.now;
+    a.host.cut = false;
+    await time.runUntil(() => terms.length === 2, 30_000);
+    expect(time.now).toBeGreaterThanOrEqual(renewedAt + LEASE_DURATION);
+  });
+
+  it('does not take its Lease back from a successor when a restore of etcd brings it back', async () => {
+    const { world, time, a, b, terms } = await leading('a');
+    const own = leaseOf(world);
+    a.host.cut = true;
+    const others = runs(world, b, 'b');
+    await time.runUntil(() => others.length === 1, 20_000);
+    a.host.cut = false;
+    await time.advance(20_000);
+    const { resourceVersion } = leaseOf(world).metadata;
+    const lease = { ...own, metadata: { ...own.metadata, resourceVersion } };
+    world.store.replace(lease as typeof own, { manager: 'restore' });
+    await time.advance(LEASE_DURATION);
+    expect(terms).toHaveLength(1);
+  });
+
+  it.each<[string, (world: World, election: Election) => unknown]>([
+    ['resigned', (_, election) => election.transfer('b')],
+    [
+      'was asked to resign',
+      ({ store }) =>
+        store.editByHand('controller', { annotations: { 'leasehold.dev/resign': 'a/0' } }),
+    ],
+  ])('leaves the Lease to others if it %s while the API server was away', async (_, resign) => {
+    const { world, time } = new World();
+    const leaders: string[] = [];
+    const stand = (name: string): { process: VirtualProcess; election: Election } => {
+      const process = world.process(name);
+      const election = process.election('controller', { identity: name });
+      const work = async ({ signal }: Leadership): Promise<void> => {
+        leaders.push(name);
+        await firstAbort(signal);
+      };
+      election.run(work).catch((error: unknown) => world.fail(error));
+      return { process, election };
+    };
+    const a = stand('a');
+    await time.advance(30_000);
+    const b = stand('b');
+    await time.advance(10_000);
+    b.process.host.cut = true;
+    a.process.host.cut = true;
+    resign(world, a.election);
+    await time.advance(11_000);
+    b.process.host.cut = false;
+    a.process.host.cut = false;
+    await time.runUntil(() => leaders.length === 2, 20_000);
+    expect(leaders).toEqual(['a', 'b']);
+  });
+});
+
+describe('a candidate with another lease duration than the leader', () => {
+  it('warns of that once a term', async () => {
+    const { world, time, term } = await led();
+    const b = candidate(world, 'b', { leaseDuration: '20s' });
+    const next = b.lead();
+    await time.advance(60_000);
+    expect(b.process.eventsOf('duration-differs')).toMatchObject([
+      { election: 'controller', leader: 'a_1', seconds: 15, ownSeconds: 20 },
+    ]);
+    await time.settled(term.resign());
+    await time.settled(next);
+    await time.advance(10_000);
+    expect(b.process.eventsOf('duration-differs')).toHaveLength(1);
+  });
+
+  it('does not warn of the same duration', async () => {
+    const { b } = await contested(60_000);
+    expect(b.process.eventsOf('duration-differs')).toEqual([]);
+  });
+});

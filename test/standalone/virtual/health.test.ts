@@ -1,0 +1,166 @@
+import { describe, expect, it } from 'vitest';
+import type { Leadership } from '../../../src/primitives/election/term.ts';
+import { alone, candidate, leaseOf, unled } from './world/candidates.ts';
+import { rejection, sleep } from './world/helpers.ts';
+import { LEASE_DURATION, RENEW_DEADLINE, RETRY_PERIOD } from './world/times.ts';
+import { World } from './world/world.ts';
+import { firstAbort } from '../../../src/util/abort.ts';
+
+describe('a candidate that is not healthy', () => {
+  it('does not campaign, and does when it is', async () => {
+    let healthy = false;
+    const { world, time, process, election, lead } = alone({ health: () => healthy });
+    const waiting = lead();
+    await time.advance(60_000);
+    expect(world.store.names()).toEqual([]);
+    expect(process.eventsOf('unhealthy')).toHaveLength(1);
+    healthy = true;
+    await time.settled(waiting, RETRY_PERIOD + 100);
+    expect(process.eventsOf('healthy')).toHaveLength(1);
+    expect(election.leadership).toBeDefined();
+  });
+
+  it.each([
+    ['throws', () => Promise.reject(new Error('the database is away')), 'the database is away'],
+    [
+      'throws what has no text',
+      () => Promise.reject(Object.create(null) as Error),
+      'cannot be told',
+    ],
+    ['never answers', () => new Promise<boolean>(() => undefined), 'longer than 500 ms'],
+    ['answers with what is no yes', () => 'yes' as unknown as boolean, 'says so'],
+  ])('as its check %s', async (_, health, detail) => {
+    const { world, time, process, lead } = alone({ health, healthTimeout: 500 });
+    void lead();
+    await time.advance(60_000);
+    expect(world.store.names()).toEqual([]);
+    const [told, ...more] = process.eventsOf('unhealthy');
+    expect(told?.detail).toContain(detail);
+    expect(more).toEqual([]);
+  });
+
+  it('resigns when its work has ended, and leads again when it is healthy and nobody leads', async () => {
+    let healthy = true;
+    const { world, time, a, b } = unled({ health: () => Promise.resolve(healthy) });
+    const terms: string[] = [];
+    void a.election.run(async (term) => {
+      terms.push(term.identity);
+      await firstAbort(term.signal);
+      expect(term.signal.reason).toMatchObject({ code: 'ABORTED' });
+      expect(term.valid).toBe(true);
+      await sleep(world, 3_000);
+    });
+    await time.advance(5_000);
+    const waiting = b.lead();
+    await time.advance(1_000);
+    healthy = false;
+    const sickAt = time.now;
+    const next = await time.settled(waiting, 30_000);
+    const took = time.now - sickAt;
+    expect(took).toBeGreaterThanOrEqual(3_000);
+    expect(took).toBeLessThan(3_000 + RETRY_PERIOD + 100);
+    await time.settled(next.resign());
+    await time.advance(60_000);
+    expect(leaseOf(world).spec?.holderIdentity).toBe('');
+    healthy = true;
+    await time.advance(RETRY_PERIOD + 100);
+    expect(leaseOf(world).spec?.holderIdentity).toBe('a_1');
+    expect(terms).toEqual(['a_1', 'a_1']);
+  });
+
+  it('has lost its term if its work does not end, and is followed after the lease duration', async () => {
+    let healthy = true;
+    const { world, time, a, b } = unled({ health: () => healthy });
+    let term: Leadership | undefined;
+    void a.election.run((led) => {
+      term = led;
+      return new Promise(() => undefined);
+    });
+    await time.advance(5_000);
+    const waiting = b.lead();
+    healthy = false;
+    await time.advance(RETRY_PERIOD + RENEW_DEADLINE + 100);
+    expect(term?.valid).toBe(false);
+    expect(a.process.eventsOf('leadership-lost')).toMatchObject([{ reason: 'unhealthy' }]);
+    await time.settled(waiting, LEASE_DURATION + 1_000);
+    expect(leaseOf(world).spec?.holderIdentity).toBe('b_1');
+  });
+
+  it('whose check hangs is not asked again before it has answered', async () => {
+    let asked = 0;
+    let answer: (healthy: boolean) => void = () => undefined;
+    const health = (): Promise<boolean> => {
+      asked += 1;
+      return asked === 1 ? new Promise((resolve) => (answer = resolve)) : Promise.resolve(true);
+    };
+    const { world, time, lead } = alone({ health });
+    const waiting = lead();
+    await time.advance(60_000);
+    expect(asked).toBe(1);
+    expect(world.store.names()).toEqual([]);
+    answer(true);
+    await time.settled(waiting, RETRY_PERIOD + 100);
+  });
+
+  it('is none for standing again while its check goes on', async () => {
+    const { world, time } = new World();
+    const health = (): Promise<boolean> => sleep(world, 500).then(() => true);
+    const { process, election, lead } = candidate(world, 'a', { health });
+    const stop = new AbortController();
+    const campaign = rejection(election.acquire({ signal: stop.signal }));
+    await time.advance(100);
+    stop.abort();
+    await time.settled(campaign);
+    await time.settled(lead(), 500);
+    expect(process.eventsOf('unhealthy')).toEqual([]);
+  });
+
+  it('asks nothing any more when it is closed', async () => {
+    let asked = 0;
+    const health = (): boolean => {
+      asked += 1;
+      return true;
+    };
+    const { time, a } = unled({ health });
+    await time.settled(a.lead());
+    await time.settled(a.process.close());
+    const before = asked;
+    await time.advance(60_000);
+    expect(asked).toBe(before);
+    expect(a.process.host.timers).toBe(0);
+  });
+});
+
+describe('a candidate that is to stand for some time first', () => {
+  it('leaves a free Lease alone until then, also after it was sick', async () => {
+    let healthy = true;
+    const { world, time, election, lead } = alone({ standFor: '5s', health: () => healthy });
+    const waiting = lead();
+    await time.advance(3_500);
+    expect(world.store.names()).toEqual([]);
+    healthy = false;
+    await time.advance(30_000);
+    expect(world.store.names()).toEqual([]);
+    healthy = true;
+    await time.advance(5_000);
+    expect(election.leadership).toBeUndefined();
+    await time.settled(waiting, RETRY_PERIOD + 100);
+  });
+
+  it('does not wait again after a term', async () => {
+    const { time, election, lead } = alone({ standFor: '60s' });
+    const term = await time.settled(lead(), 61_000);
+    await time.settled(term.resign());
+    await time.settled(lead(), RETRY_PERIOD + 100);
+    expect(election.leadership).toBeDefined();
+  });
+
+  it('learns of a leader that dies meanwhile as others do', async () => {
+    const { world, time } = new World();
+    const first = candidate(world, 'first');
+    await time.settled(first.lead());
+    first.process.crash();
+    const { lead } = candidate(world, 'a', { standFor: '10s' });
+    await time.settled(lead(), LEASE_DURATION + 1_000);
+  });
+});

@@ -1,0 +1,233 @@
+import { describe, expect, it } from 'vitest';
+import {
+  awaitRun,
+  findJob,
+  requestRun,
+  setPaused,
+  type RequestOutcome,
+} from '../../../src/primitives/schedule/pause-and-trigger.ts';
+import type { OnceOptions } from '../../../src/primitives/schedule/options.ts';
+import type { VirtualProcess } from '../sim/world/process.ts';
+import { type Crew, EVERY_MINUTE, UNTIL_FIRST_MS } from './world/crew.ts';
+import { MINUTE, must, on, rejection, sleep } from './world/helpers.ts';
+import { hired } from './world/hired.ts';
+import { tools } from './world/tools.ts';
+import { World } from './world/world.ts';
+
+const HOURLY: OnceOptions = { cron: '0 * * * *', atMost: '10m' };
+const PAUSED = 'schedule.leasehold.dev/paused';
+
+const jobOf = ({ schedules }: VirtualProcess, options = EVERY_MINUTE) =>
+  schedules.job('report', options);
+
+describe('a job that is paused', () => {
+  it('skips its ticks in all processes until it is resumed', async () => {
+    const { time, crew } = new World();
+    const [a, b] = [crew.hire('a'), crew.hire('b')];
+    await time.advance(UNTIL_FIRST_MS + 1_000);
+    await time.settled(jobOf(a).pause());
+    await time.settled(jobOf(b).pause());
+    await time.advance(3 * MINUTE);
+    crew.hire('late');
+    expect(await crew.ticksAfter(MINUTE)).toEqual(['00:17:00']);
+    expect(a.eventsOf('tick-paused')).toHaveLength(4);
+    await time.settled(jobOf(b).resume());
+    expect(await crew.ticksAfter(MINUTE)).toEqual(['00:17:00', '00:22:00']);
+  });
+
+  it('does not catch up the ticks that it has skipped, in no process', async () => {
+    const last: OnceOptions = { ...HOURLY, catchUp: 'last' };
+    const { time, crew, a } = await hired(45 * MINUTE, last);
+    expect(crew.ticks).toEqual(['01:00:00']);
+    await time.settled(jobOf(a, last).pause());
+    await time.advance(60 * MINUTE);
+    await time.settled(jobOf(a, last).resume());
+    crew.hire('b', last);
+    expect(await crew.ticksAfter(30 * MINUTE)).toEqual(['01:00:00']);
+    expect(await crew.ticksAfter(30 * MINUTE)).toEqual(['01:00:00', '03:00:00']);
+  });
+
+  it('lets its run go on, but does not try it again', async () => {
+    const { world, time, crew } = new World();
+    crew.work = async () => {
+      await sleep(world, 5_000);
+      throw new Error('no paper');
+    };
+    const again: OnceOptions = { ...EVERY_MINUTE, retries: 3, backoff: '1s' };
+    const a = crew.hire('a', again);
+    await time.advance(UNTIL_FIRST_MS + 1_000);
+    await time.settled(jobOf(a, again).pause());
+    expect(await crew.ticksAfter(30_000)).toHaveLength(1);
+    expect(crew.annotation('last')).toMatchObject({ outcome: 'failed' });
+  });
+
+  it('can be paused before its first process is up, and by any value of the annotation', async () => {
+    const { world, time, crew } = new World();
+    await time.settled(jobOf(world.process('early')).pause());
+    crew.hire('a');
+    await time.advance(2 * MINUTE);
+    const lease = must(world.store.peek('report'));
+    const annotations = { ...lease.metadata.annotations, [PAUSED]: 'by Mia' };
+    world.store.replace({ ...lease, metadata: { ...lease.metadata, annotations } });
+    expect(await crew.ticksAfter(2 * MINUTE)).toEqual([]);
+    await time.settled(jobOf(world.process('b')).resume());
+    expect(await crew.ticksAfter(MINUTE)).toHaveLength(1);
+  });
+
+  it.each(['lose-answer', 'lose-request'] as const)(
+    'begins no run that was being begun meanwhile: %s',
+    async (kind) => {
+      const { world, time, crew } = new World();
+      crew.hire('a');
+      const op = tools(world);
+      await time.advance(UNTIL_FIRST_MS - 1_000);
+      const paused: string[] = [];
+      world.injectOnce(on('a', 'replace', 'report'), { kind, after: 2_000 }, () => {
+        void setPaused(op.workshop, 'report', 0, {}).then((result) => paused.push(result));
+      });
+      await time.advance(MINUTE);
+      expect(paused).toEqual(['changed']);
+      // The write was done before the pause, or never will be.
+      expect(crew.ticks).toEqual(kind === 'lose-answer' ? ['00:17:00'] : []);
+    },
+  );
+});
+
+describe('a job that is triggered', () => {
+  it('is run once, at once, by one process, and then as scheduled', async () => {
+    const { time, crew } = new World();
+    const crowd = ['a', 'b', 'c', 'd'].map((name) => crew.hire(name, HOURLY));
+    await time.advance(5 * MINUTE);
+    await time.settled(jobOf(must(crowd[2]), HOURLY).trigger());
+    expect(await crew.ticksAfter(1_000)).toEqual(['00:21:40']);
+    expect(await crew.ticksAfter(40 * MINUTE)).toEqual(['00:21:40', '01:00:00']);
+    expect(crew.annotation('request')).toBeUndefined();
+  });
+
+  it('is run also while it is paused', async () => {
+    const { time, crew } = new World();
+    const a = crew.hire('a');
+    await time.settled(jobOf(a).pause());
+    await time.settled(jobOf(a).trigger());
+    expect(await crew.ticksAfter(5 * MINUTE)).toHaveLength(1);
+  });
+
+  it('does not take the place of a tick that is due at that moment', async () => {
+    for (const before of [50, 5, 0, -5, -50]) {
+      const { time, crew } = new World();
+      const [a] = [crew.hire('a'), crew.hire('b')];
+      await time.advance(UNTIL_FIRST_MS - before);
+      const asking = jobOf(a).trigger();
+      await time.advance(10_000);
+      await asking;
+      expect(crew.ticks).toHaveLength(2);
+      expect(crew.ticks).toContain('00:17:00');
+    }
+  });
+
+  it('waits until its present run has ended', async () => {
+    const { world, time, crew } = new World();
+    let running = 0;
+    crew.work = async () => {
+      expect((running += 1)).toBe(1);
+      await sleep(world, 20_000);
+      running -= 1;
+    };
+    const a = crew.hire('a', HOURLY);
+    crew.hire('b', HOURLY);
+    await time.advance(1_000);
+    for (const wait of [5_000, 30_000]) {
+      await time.settled(jobOf(a, HOURLY).trigger());
+      await time.advance(wait);
+    }
+    expect(crew.done).toHaveLength(2);
+  });
+
+  it('is tried again if that run fails', async () => {
+    const { time, crew } = new World();
+    const again: OnceOptions = { ...HOURLY, retries: 1 };
+    crew.work = () => {
+      throw new Error('no paper');
+    };
+    const a = crew.hire('a', again);
+    await time.advance(1_000);
+    await time.settled(jobOf(a, again).trigger());
+    await time.advance(5 * MINUTE);
+    expect(crew.done).toHaveLength(2);
+    expect(new Set(crew.ticks).size).toBe(1);
+    await time.settled(jobOf(a, again).pause());
+    await time.settled(jobOf(a, again).trigger());
+    await time.advance(5 * MINUTE);
+    expect(crew.done).toHaveLength(4);
+  });
+
+  it('is run once although the answer to its begin is lost, or it is given up', async () => {
+    for (const kind of ['lose-answer', 'lose-request'] as const) {
+      const { world, time, crew, a } = await hired(1_000, HOURLY);
+      const op = tools(world);
+      world.injectOnce(on('a', 'replace', 'report'), { kind, after: 1_000 });
+      const { now } = must(await time.settled(findJob(op.workshop, 'report')));
+      await time.settled(requestRun(op.workshop, 'report', { id: 'x', at: now() }));
+      await time.advance(500);
+      // It gives up in doubt, and takes its run back: the request is there again for others.
+      const closing = a.close();
+      await time.advance(1_000);
+      crew.hire('b', HOURLY);
+      await time.settled(closing);
+      await time.advance(5_000);
+      expect(crew.done.map(({ by }) => by)).toEqual(['b']);
+    }
+  });
+});
+
+describe('somebody who triggers a job', () => {
+  const ask = async (crew: Crew): Promise<RequestOutcome> => {
+    const { world } = crew;
+    const { workshop } = tools(world);
+    const { now } = must(await world.time.settled(findJob(workshop, 'report')));
+    const request = { id: 'x', at: now() };
+    const open = must(await world.time.settled(requestRun(workshop, 'report', request)));
+    return world.time.settled(awaitRun(workshop, 'report', open), 70_000);
+  };
+
+  it('learns which process runs it', async () => {
+    const { crew } = await hired(1_000, HOURLY);
+    expect(await ask(crew)).toMatchObject({ kind: 'began', run: { process: 'a' } });
+  });
+
+  it('learns that none does, and then none will', async () => {
+    const { time, crew, a } = await hired(1_000, HOURLY);
+    await time.settled(a.close());
+    expect(await ask(crew)).toEqual({ kind: 'not-begun' });
+    expect(crew.annotation('request')).toBeUndefined();
+    crew.hire('b', HOURLY);
+    await time.advance(10_000);
+    expect(crew.done).toEqual([]);
+  });
+
+  it('shares the run with others who ask at the same time', async () => {
+    const { world, time, crew, a } = await hired(1_000, HOURLY);
+    a.host.pause();
+    const { workshop } = tools(world);
+    const { now } = must(await time.settled(findJob(workshop, 'report')));
+    const asked = ['x', 'y'].map((id) => requestRun(workshop, 'report', { id, at: now() }));
+    const ids = (await time.settled(Promise.all(asked))).map((request) => request?.id);
+    expect(new Set(ids).size).toBe(1);
+    a.host.resume();
+    await time.advance(10_000);
+    expect(crew.done).toHaveLength(1);
+  });
+
+  it('gives up with the client, or by a signal', async () => {
+    const { time, crew } = new World();
+    const a = crew.hire('a', HOURLY);
+    a.host.cut = true;
+    const signal = AbortSignal.abort();
+    const given = rejection(jobOf(a, HOURLY).pause({ signal }));
+    expect(await time.settled(given)).toMatchObject({ code: 'ABORTED' });
+    const closed = rejection(jobOf(a, HOURLY).trigger());
+    await time.advance(1_000);
+    await time.settled(a.close());
+    expect(await time.settled(closed)).toMatchObject({ code: 'CLOSED' });
+  });
+});

@@ -1,0 +1,186 @@
+import { describe, expect, it } from 'vitest';
+import { LeaderServer, httpAddress, leaderName } from '../../../src/sidecar/leader-server.ts';
+import { candidateOf, type Candidate } from './world/candidates.ts';
+import { World } from './world/world.ts';
+
+/** The lease duration less the renew deadline. */
+const ANSWER_COUNTS = 5_000;
+const TIMES = { leaseDuration: 15_000, renewDeadline: 10_000, retryPeriod: 2_000 };
+const STEP_MS = 50;
+
+interface Sidecar extends Candidate {
+  readonly server: LeaderServer;
+  readonly stop: () => void;
+  readonly ended: Promise<void>;
+}
+
+/** A candidate that leads for a program that asks it. */
+function sidecar(world: World, name: string, times = TIMES, rate = 1): Sidecar {
+  const one = candidateOf(world.process(name, { rate }), times);
+  const parts = { clock: one.process.host, tell: () => undefined };
+  const server = new LeaderServer(times, parts);
+  void server.follow(one.election);
+  const stopping = new AbortController();
+  const ended = one.election.run(server.lead, { signal: stopping.signal });
+  return { ...one, server, stop: () => stopping.abort(), ended };
+}
+
+function leads({ server }: Sidecar): boolean {
+  return server.answer('GET', '/leader').status === 200;
+}
+
+function named({ server }: Sidecar): unknown {
+  return (JSON.parse(server.answer('GET', '/').body) as { name: unknown }).name;
+}
+
+async function pair(): Promise<{ world: World; a: Sidecar; b: Sidecar }> {
+  const { world, time } = new World();
+  const a = sidecar(world, 'a');
+  await time.advance(1_000);
+  const b = sidecar(world, 'b');
+  await time.advance(20_000);
+  return { world, a, b };
+}
+
+/**
+ * Asks both again and again until `b` leads. Returns how long after the last answer of `a` that was, and checks that
+ * `a` names itself only while it leads.
+ */
+async function untilNext(world: World, a: Sidecar, b: Sidecar): Promise<number> {
+  let lastOfA = Number.NaN;
+  while (!leads(b)) {
+    const isA = leads(a);
+    expect(named(a) === a.election.identity).toBe(isA);
+    if (isA) lastOfA = world.time.now;
+    await world.time.advance(STEP_MS);
+  }
+  expect(leads(a)).toBe(false);
+  return world.time.now - lastOfA;
+}
+
+describe('what a program is told that asks who leads', () => {
+  it('is nobody before the first read', () => {
+    const server = new LeaderServer(TIMES);
+    expect(server.answer('GET', '/')).toEqual({
+      status: 200,
+      type: 'application/json',
+      body: '{"name":""}',
+    });
+    expect(server.answer('GET', '/leader').status).toBe(503);
+    expect(server.answer('HEAD', '/healthz?verbose').status).toBe(200);
+    expect(server.answer('GET', '/nothing').status).toBe(404);
+    expect(server.answer('POST', '/').status).toBe(405);
+  });
+
+  it('is the same leader by all', async () => {
+    const { a, b } = await pair();
+    expect([named(a), named(b)]).toEqual([a.election.identity, a.election.identity]);
+    expect([leads(a), leads(b)]).toEqual([true, false]);
+  });
+
+  it('changes long before the next one leads if the API server is out of reach', async () => {
+    const { world, a, b } = await pair();
+    a.process.host.cut = true;
+    expect(await untilNext(world, a, b)).toBeGreaterThanOrEqual(ANSWER_COUNTS);
+    expect([named(a), named(b)]).toEqual(['', b.election.identity]);
+    a.process.host.cut = false;
+    await world.time.advance(60_000);
+    expect(named(a)).toBe(b.election.identity);
+  });
+
+  it.each([
+    { ...TIMES, rate: 1.2 },
+    { leaseDuration: 60_000, renewDeadline: 40_000, retryPeriod: 5_000, rate: 1.2 },
+    { leaseDuration: 15_000, renewDeadline: 14_000, retryPeriod: 2_000, rate: 1.2 },
+    { leaseDuration: 5_000, renewDeadline: 3_000, retryPeriod: 2_000, rate: 1.1 },
+  ])('has expired before a candidate with a faster clock leads: %o', async ({ rate, ...times }) => {
+    const { world, time } = new World();
+    const a = sidecar(world, 'a', times);
+    await time.advance(1_000);
+    const b = sidecar(world, 'b', times, rate);
+    // The margin must not interrupt a healthy leader.
+    for (let elapsed = 0; elapsed < 2.5 * times.retryPeriod; elapsed += STEP_MS) {
+      expect(leads(a)).toBe(true);
+      await time.advance(STEP_MS);
+    }
+    a.process.host.cut = true;
+    const answerCounts = times.leaseDuration - times.renewDeadline;
+    expect(await untilNext(world, a, b)).toBeGreaterThanOrEqual(answerCounts);
+  });
+
+  it('counts on after the command of a term has ended', async () => {
+    const { world, time } = new World();
+    const { process, election, lead } = candidateOf(world.process('a'));
+    const server = new LeaderServer(TIMES, { clock: process.host, tell: () => undefined });
+    void server.follow(election);
+    const term = await time.settled(lead());
+    expect(server.answer('GET', '/leader').status).toBe(200);
+    const draining = server.drain(term);
+    expect(server.answer('GET', '/leader').status).toBe(503);
+    expect((await world.timed(draining)).took).toBeCloseTo(ANSWER_COUNTS, -1);
+  });
+
+  it('counts on after the process is told to end, and after others ask for its lead', async () => {
+    for (const end of [
+      (a: Sidecar) => a.stop(),
+      (a: Sidecar) => void a.election.transfer('b'),
+    ] as const) {
+      const { world, a, b } = await pair();
+      expect(leads(a)).toBe(true);
+      const askedAt = world.time.now;
+      end(a);
+      expect(leads(a)).toBe(false);
+      await untilNext(world, a, b);
+      expect(world.time.now - askedAt).toBeGreaterThanOrEqual(ANSWER_COUNTS);
+      expect(world.time.now - askedAt).toBeLessThan(ANSWER_COUNTS + 1_000);
+    }
+  });
+
+  it('does not delay the next leader if nobody has asked for long', async () => {
+    const { world, a, b } = await pair();
+    a.stop();
+    await world.time.advance(200);
+    expect(leads(b)).toBe(true);
+    await world.time.settled(a.ended);
+  });
+});
+
+describe('the name of the leader', () => {
+  const own = 'web-0_1a2b3c4d';
+
+  it('is that of its Pod, whichever process asks', () => {
+    expect(leaderName(own, true, undefined)).toBe('web-0');
+    expect(leaderName('web-1_00000000', false, own)).toBe('web-0');
+    expect(leaderName(own, false, 'a Go program')).toBe('a Go program');
+    expect(leaderName(own, false, undefined)).toBe('');
+  });
+
+  it('is never that of this process if another one leads', () => {
+    expect(leaderName(own, false, own)).toBe('');
+    expect(leaderName(own, false, 'web-0')).toBe('');
+    // This container before its restart, or another one of this Pod.
+    expect(leaderName(own, false, 'web-0_deadbeef')).toBe('web-0_deadbeef');
+    expect(leaderName('web-0', false, 'web-0')).toBe('');
+  });
+});
+
+describe('the address of --http', () => {
+  it.each([
+    [':4040', undefined, 4040],
+    ['4040', undefined, 4040],
+    ['0', undefined, 0],
+    ['127.0.0.1:4040', '127.0.0.1', 4040],
+    ['localhost:4040', '127.0.0.1', 4040],
+    ['[::1]:4040', '::1', 4040],
+    ['pod.example:80', 'pod.example', 80],
+  ])('%s', (text, host, port) => {
+    expect(httpAddress(text)).toEqual({ host, port });
+  });
+
+  it.each(['', ':', ':x', '127.0.0.1', ':65536', '::1:4040', 'http://x:4040', ':40 40'])(
+    'is not %j',
+    (text) => {
+      expect(() => httpAddress(text)).toThrow('--http must be an address');
+    },
+  );
+});

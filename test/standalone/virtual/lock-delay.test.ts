@@ -1,0 +1,172 @@
+import { describe, expect, it } from 'vitest';
+import { findHolder, releaseHolder } from '../../../src/admin/repair/release-by-force.ts';
+import { revoke, settleLocks } from '../../../src/admin/repair/revoke.ts';
+import type { VirtualProcess } from '../sim/world/process.ts';
+import { TTL, must, on, rejection, sessionOf, sessionsIn } from './world/helpers.ts';
+import { contended, locked } from './world/locked.ts';
+import { SupervisedWorld } from './world/supervised.ts';
+import { present, tools } from './world/tools.ts';
+import { World } from './world/world.ts';
+
+const DELAY = 30_000;
+const ask = { mode: 'exclusive', lockDelay: 30 } as const;
+const readerAsk = { ...ask, mode: 'shared' } as const;
+
+/** When the process revoked a session, of which it had then seen the death. */
+function sawDeath(process: VirtualProcess): number {
+  const [revoked] = process.eventsOf('session-revoked');
+  if (!revoked) throw new Error(`${process.name} has revoked nobody`);
+  return revoked.at;
+}
+
+describe('a lock with a lock-delay', () => {
+  it('stays taken for so long after a waiter has seen the death, and no longer', async () => {
+    const { world, time, a, b, waiting } = await contended(5_000, { ask });
+    a.crash();
+    const next = await time.settled(waiting, 2 * TTL + DELAY);
+    expect(time.now - sawDeath(b)).toBeGreaterThanOrEqual(DELAY);
+    expect(time.now - sawDeath(b)).toBeLessThan(DELAY + 1_000);
+    await time.settled(next.release());
+    expect(world.store.peek('x')).toBeUndefined();
+  });
+
+  it('ends although rounding leaves a rest of it that is too small to move the clock', async () => {
+    // A floating-point number loses a digit where virtual time passes 2^20 ms, which happens during the delay.
+    for (let seed = 1; seed <= 12; seed += 1) {
+      const { time, a, b } = await locked({
+        ask: { ...ask, lockDelay: 60 },
+        world: new World({ seed }),
+      });
+      a.crash();
+      await time.advance(seed / 7);
+      expect((await time.settled(b.acquire('x'))).valid).toBe(true);
+    }
+  });
+
+  it('is handed over at once when it is released, and costs nothing', async () => {
+    const { world, time, b, held } = await locked({ ask });
+    const waiting = b.acquire('x', {}, ask);
+    await time.advance(2_000);
+    const releasedAt = time.now;
+    await time.settled(held.release());
+    const next = await time.settled(waiting);
+    expect(time.now - releasedAt).toBeLessThan(100);
+    await time.settled(next.release());
+    expect(
+      world.requestsOn('x').filter((one) => / (create|remove|replace|patch)$/.test(one)),
+    ).toEqual(['a create', 'b create', 'b patch', 'a replace', 'b remove']);
+  });
+
+  it('is the same lock for the work that holds it, whatever delay is stated inside', async () => {
+    const { time, a } = new World();
+    const working = a.lock('x', ask).run(async () => {
+      expect(await rejection(a.lock('x').acquire())).toMatchObject({ code: 'REENTRANT' });
+      expect((await a.lock('x').acquire({ reentrant: true })).valid).toBe(true);
+      const reading = a.lock('x', { mode: 'shared' }).acquire();
+      expect(await rejection(reading)).toMatchObject({ code: 'DEADLOCK' });
+    });
+    await time.settled(working);
+  });
+
+  it('is not taken by one who tries once before the delay is over, but then', async () => {
+    const { time, a, b } = await locked({ ask });
+    a.crash();
+    await time.advance(3 * TTL);
+    const held = await time.settled(b.lock('x').tryAcquire(), 2 * TTL + DELAY);
+    expect(held?.valid).toBe(true);
+    expect(time.now - sawDeath(b)).toBeGreaterThanOrEqual(DELAY);
+    await time.settled(held?.release() ?? Promise.resolve());
+  });
+
+  it('does not keep those of a process out of the queue while another of them tries once', async () => {
+    const { world, time, a, b, c } = await locked({ ask });
+    a.crash();
+    await time.advance(3 * TTL);
+    const trying = b.lock('x').tryAcquire();
+    await time.advance(1_000);
+    const first = b.acquire('x');
+    expect(await time.settled(trying)).toBeUndefined();
+    await time.advance(1_000);
+    const second = c.acquire('x');
+    await world.passOn(first, 2 * TTL + DELAY);
+    await world.passOn(second);
+  });
+
+  it('is not freed earlier by a reader that releases beside one that has died', async () => {
+    const { time, a, b, c } = await locked({ ask: readerAsk });
+    const reading = await time.settled(b.acquire('x', {}, readerAsk));
+    const writing = c.acquire('x');
+    await time.advance(2_000);
+    a.crash();
+    await time.runUntil(() => c.eventsOf('session-revoked').length > 0, 2 * TTL);
+    await time.advance(2_000);
+    await time.settled(reading.release());
+    const held = await time.settled(writing, 2 * TTL + DELAY);
+    expect(time.now - sawDeath(c)).toBeGreaterThanOrEqual(DELAY);
+    await time.settled(held.release());
+  });
+
+  it('is free at last, however many observers have died: the last one counts anew', async () => {
+    const { world, time, a, b, c } = await locked({ ask });
+    void b.acquire('x').catch(() => undefined);
+    a.crash();
+    await time.runUntil(() => b.eventsOf('session-revoked').length > 0, 2 * TTL);
+    await time.advance(DELAY - 1_000);
+    b.crash();
+    const { value: held, took } = await world.timed(c.acquire('x'), 3 * TTL + DELAY);
+    expect(took).toBeGreaterThanOrEqual(DELAY);
+    expect(took).toBeLessThan(TTL + DELAY + 5_000);
+    await time.settled(held.release());
+  });
+
+  it('has none for an attempt that its living owner disowns', async () => {
+    const { world, time, a, b } = new World();
+    // The create takes effect when the attempt is long over.
+    world.injectEach(on('a', 'create', 'x'), { kind: 'late', after: 500, lands: 4_000 });
+    const trying = a.acquire('x', { timeout: '2s' }, ask).catch(() => undefined);
+    await time.settled(trying, 30_000);
+    await time.runUntil(() => world.store.peek('x') !== undefined, 30_000);
+    const { value: held, took } = await world.timed(b.acquire('x'), TTL);
+    expect(took).toBeLessThan(TTL);
+    await time.settled(held.release());
+  });
+});
+
+describe('whoever ends a process with a lock-delay', () => {
+  it('as its supervisor leaves the lock to those who wait, and the session for them to see', async () => {
+    const { world, time, a, b } = await locked({ world: new SupervisedWorld(), ask });
+    const other = await time.settled(a.acquire('y'));
+    expect(other.valid).toBe(true);
+    const waiting = b.acquire('x');
+    await time.advance(2_000);
+    const diedAt = time.now;
+    expect(await time.settled(world.die())).toEqual([{ locks: 2, passedOn: 0 }]);
+    expect(world.store.peek('y')).toBeUndefined();
+    expect(sessionsIn(world)).toContain(sessionOf(world, 'a').metadata.name);
+    const next = await time.settled(waiting, 2 * DELAY);
+    expect(time.now - diedAt).toBeGreaterThanOrEqual(DELAY);
+    expect(time.now - diedAt).toBeLessThan(DELAY + 1_000);
+    await time.settled(next.release());
+  });
+
+  it('as a person who revokes its session, likewise; by force the lock is taken at once', async () => {
+    const { world, time, a, b } = new World();
+    const { workshop, list } = tools(world);
+    await time.settled(a.acquire('x', {}, ask));
+    const waiting = b.acquire('x');
+    await time.advance(2_000);
+    a.crash();
+    const session = await present(world, workshop, 'a');
+    await time.settled(revoke(workshop, session, true));
+    const { name, uid = '' } = session.lease.metadata;
+    const settled = await time.settled(settleLocks(workshop, list, { name, uid }));
+    expect(settled.map(({ held, holders }) => [held, holders.map((one) => one.session)])).toEqual([
+      [true, [name]],
+    ]);
+    await time.advance(DELAY / 2);
+    expect(b.eventsOf('acquired')).toEqual([]);
+    const { holder } = await time.settled(findHolder(workshop, 'x'));
+    await time.settled(releaseHolder(workshop, must(holder)));
+    await world.passOn(waiting, 1_000);
+  });
+});

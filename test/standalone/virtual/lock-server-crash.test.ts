@@ -1,0 +1,215 @@
+import { describe, expect, it } from 'vitest';
+import type { VirtualProcess } from '../sim/world/process.ts';
+import type { Fault } from '../sim/world/network.ts';
+import { FAILS, on, FORBIDDEN } from './world/helpers.ts';
+import { PARTITION, ServerWorld, acquire, occupied, LOCK, served } from './world/lock-servers.ts';
+import { partitionOf } from '../../../src/lock-server/server/messages.ts';
+
+function listIn({ told }: ServerWorld): string | undefined {
+  return / clients=(\S*)/.exec(told)?.[1];
+}
+
+/** The client is cut off, and its server crashes when there is another one. */
+async function loseBoth(world: ReturnType<typeof served>, client: VirtualProcess): Promise<void> {
+  await world.serveFor('second', 1_500);
+  world.cutOff(client);
+  world.crash(world.first);
+}
+
+describe('after the crash of a lock server', () => {
+  it('others can have its locks as soon as its clients have said what they hold', async () => {
+    const { world, time, first, b, held } = await occupied();
+    const waiting = acquire(b);
+    await world.serveFor('second', 1_500);
+    world.crash(first);
+    await time.settled(acquire(world.client('c'), 'order-18'), 1_000);
+    expect(held.valid).toBe(true);
+    await time.settled(held.release());
+    await time.settled(waiting, 100);
+  });
+
+  it('they can have them when a client that died with it is proven dead', async () => {
+    const { world, time, first, a, b } = await occupied();
+    const next = acquire(b);
+    await world.serveFor('second', 1_500);
+    a.crash();
+    world.crash(first);
+    world.blank(a);
+    await time.settled(next, 1_000);
+  });
+
+  it('nobody gets a lock whose holder was named in a write that came late', async () => {
+    const { world, time, a, b } = served();
+    await time.advance(1_000);
+    const late: Fault = { kind: 'late', after: 100, lands: 20_000 };
+    world.injectEach(on('first', 'replace', PARTITION), late);
+    let held: Awaited<ReturnType<typeof acquire>> | undefined;
+    void acquire(a).then((it) => (held = it));
+    await loseBoth(world, a);
+    const next = await time.settled(acquire(b), 30_000);
+    expect([next.valid, held?.valid ?? false]).toEqual([true, false]);
+  });
+
+  it('its clients are known although the list of the owner before it is written late', async () => {
+    const { world, time, first, a, b } = served();
+    const second = await world.serveFor('second', 1_500);
+    world.injectOnce(
+      ({ process, verb, name }) => process === 'first' && name === PARTITION && verb !== 'get',
+      { kind: 'late', after: 100, lands: 4_000 },
+    );
+    first.handOver();
+    await time.advance(1_000);
+    const held = await time.settled(acquire(a));
+    await time.advance(3_500);
+    await world.serveFor('third', 1_500);
+    world.cutOff(a);
+    world.crash(second);
+    await world.untilNext(held, acquire(b));
+  });
+
+  it('a client is still known that has released its locks and takes others', async () => {
+    const { world, time, first, a, b, c } = served();
+    await world.passOn(acquire(a));
+    // Another list is written.
+    await world.passOn(acquire(b));
+    await world.serveFor('second', 1_500);
+    const held = await time.settled(acquire(a));
+    world.cutOff(a);
+    world.crash(first);
+    await world.untilNext(held, acquire(c));
+  });
+
+  it('its clients are known, too, to the next owner but one', async () => {
+    const { world, time, first, a, b, held } = await occupied();
+    const second = await world.serveFor('second', 1_500);
+    world.cutOff(a);
+    world.crash(first);
+    await time.advance(500);
+    await world.serveFor('third', 2_500);
+    world.crash(second);
+    await world.untilNext(held, acquire(b));
+  });
+
+  it('nobody is taken for known whom an owner without a list has served', async () => {
+    const { world, store, time, a, b, c } = served();
+    await time.settled(acquire(b, 'order-18'));
+    store.removeByHand(PARTITION);
+    const held = await time.settled(acquire(a));
+    await loseBoth(world, a);
+    await world.untilNext(held, acquire(c));
+  });
+});
+
+const FAULTS: readonly [string, Fault][] = [
+  ['refused by a webhook', { kind: 'refuse', status: 403, message: 'denied by a policy' }],
+  ['one too many', { kind: 'refuse', status: 429 }],
+  ['not done, with an error', FAILS],
+  ['done, with an error', { kind: 'fail', status: 500, done: true }],
+  ['done, and its answer lost', { kind: 'lose-answer', after: 100 }],
+  ['done late', { kind: 'late', after: 100, lands: 3_000 }],
+];
+
+describe('the list of clients in the Lease of a partition', () => {
+  it('has who has asked for a lock, until the server has forgotten it', async () => {
+    const { world, time, a, b } = served();
+    await time.settled(acquire(a, 'elsewhere'));
+    await time.advance(1_000);
+    expect(listIn(world)).toBe('');
+    await world.passOn(acquire(a));
+    await time.settled(acquire(b));
+    expect(listIn(world)).toMatch(/^a-[^,]*:\*:\*,b-[^,]*:\*:\*$/);
+    await time.settled(a.close());
+    await time.advance(2_000);
+    expect(listIn(world)).toMatch(/^b-[^,]*:\*:\*$/);
+  });
+
+  it('is written once for all who come at the same time', async () => {
+    const { world, time } = served();
+    await time.advance(1_000);
+    const from = world.requests.length;
+    const isWrite = on('first', 'replace', PARTITION);
+    world.injectEach(isWrite, { kind: 'slow', there: 20, back: 20 });
+    const clients = Array.from({ length: 30 }, (_, n) => world.client(`c${String(n)}`));
+    const all = clients.map(async (one) => (await acquire(one)).release());
+    await time.settled(Promise.all(all), 5_000);
+    expect(world.requests.slice(from).filter(isWrite).length).toBeLessThan(10);
+  });
+
+  it('is whole again after a recovery without one', async () => {
+    const { world, time, first, held } = await occupied();
+    await world.serveFor('second', 1_500);
+    world.removeList();
+    world.crash(first);
+    await time.advance(5_000);
+    expect(listIn(world)).toBeUndefined();
+    await time.advance(12_500);
+    expect(listIn(world)).toMatch(/^a-[^,]*:\*:\*$/);
+    expect(held.valid).toBe(true);
+  });
+
+  it.each(FAULTS)('is written again if that was %s', async (_, fault) => {
+    const { world, time, a, b } = served();
+    await time.advance(1_000);
+    world.injectOnce(on('first', 'replace', PARTITION), fault);
+    const held = await time.settled(acquire(a), 3_000);
+    expect(world.requests.some((request) => request.fault)).toBe(true);
+    await loseBoth(world, a);
+    await world.untilNext(held, acquire(b));
+  });
+
+  it.each([
+    ['of another epoch, with an old list', 'v=1 epoch=7 ttl=12500 by=me clients=x:*:*'],
+    ['that cannot be read', 'v=2'],
+  ])('is given up if a person writes one %s', async (_, text) => {
+    const { world, time, a, b } = served();
+    await time.advance(1_000);
+    world.told = text;
+    const held = await time.settled(acquire(a));
+    expect(listIn(world)).toBeUndefined();
+    world.told = 'v=1 epoch=7 ttl=12500';
+    await loseBoth(world, a);
+    await world.untilNext(held, acquire(b));
+  });
+});
+
+it.each([
+  ['without a ttl', / ttl=\d+/, ' ttl='],
+  ['with a negative ttl', / ttl=\d+/, ' ttl=-5'],
+  ['without an epoch', / epoch=\d+/, ' epoch='],
+  ['without a list of clients that can be read', /$/, ' clients=,'],
+])('nobody gets a lock that another holds by a Lease %s', async (_, part, damage) => {
+  const { world, time, first, a, b, held } = await occupied({ ttl: 20 });
+  first.process.crash();
+  world.cutOff(a);
+  world.told = world.told.replace(part, damage);
+  const second = world.serve('second');
+  let isHeldByTwo = false;
+  void acquire(b).then(() => (isHeldByTwo = held.valid));
+  await time.advance(120_000);
+  expect(isHeldByTwo).toBe(false);
+  expect(held.valid).toBe(false);
+  expect(second.process.events.some(({ type }) => type === 'shard-started')).toBe(true);
+});
+
+describe('a new service', () => {
+  const isCreate = on('server', 'create', PARTITION);
+
+  it.each<[string, Fault]>([
+    ...FAULTS,
+    ['refused by a quota', { kind: 'refuse', status: 409, reason: 'Conflict' }],
+  ])('grants all locks at once if a CREATE is %s', async (_, fault) => {
+    const { world, time } = new ServerWorld();
+    world.injectOnce(isCreate, fault);
+    world.serve('server');
+    await time.settled(acquire(world.client('client')), 2_500);
+    expect(world.requests.filter(isCreate).length).toBeGreaterThan(1);
+  });
+
+  it('grants its other locks if a Lease can never be created', async () => {
+    const { world, time } = new ServerWorld();
+    world.injectEach(isCreate, FORBIDDEN);
+    world.serve('server');
+    const other = ['a', 'b', 'c'].find((name) => partitionOf(name) !== partitionOf(LOCK));
+    await time.settled(acquire(world.client('client'), other), 10_000);
+  });
+});

@@ -1,0 +1,150 @@
+import { describe, expect, it } from 'vitest';
+import { TestCluster, type TestProcess } from '../../../src/testing/index.ts';
+import type { Duration } from '../../../src/index.ts';
+import { TEXTS } from '../../../src/client/log.ts';
+
+const TOLD = ['long-wait', 'holder-silent', 'close-waits'] as const;
+
+/** The lines of the log about waits that take long. */
+function told({ events }: TestProcess): string[] {
+  return events.flatMap((event) => {
+    const type = TOLD.find((one) => one === event.type);
+    return type ? [(TEXTS[type] as (of: typeof event) => string)(event)] : [];
+  });
+}
+
+/** The messages of the errors with which these waits fail. */
+async function errorsOf(
+  cluster: TestCluster,
+  waits: readonly Promise<unknown>[],
+): Promise<readonly string[]> {
+  const results = await cluster.settled(Promise.allSettled(waits));
+  return results.map((result) => (result.status === 'rejected' ? String(result.reason) : 'none'));
+}
+
+const stubborn = (): Promise<void> => new Promise(() => undefined);
+
+describe('a long wait', () => {
+  it('names a living holder once, and does not take it for dead', async () => {
+    await using cluster = new TestCluster();
+    const [holder, waiter] = [cluster.process('web-1'), cluster.process('web-2')];
+    await cluster.settled(holder.leasehold.lock('x').acquire());
+    await cluster.advance('3m');
+    void waiter.leasehold.lock('x').acquire();
+    await cluster.advance('4s');
+    expect(told(waiter)).toEqual([]);
+    await cluster.advance('10m');
+    expect(told(waiter)).toEqual([
+      expect.stringMatching(
+        /^still waiting for lock x after 5\.\d s: held by web-1-\w+ for 3 min$/,
+      ),
+    ]);
+  });
+
+  it('says that the holder seems dead before the lock is free', async () => {
+    await using cluster = new TestCluster();
+    const [holder, waiter] = [cluster.process('web-1'), cluster.process('web-2')];
+    await cluster.settled(holder.leasehold.lock('x').acquire());
+    holder.crash();
+    const acquired = waiter.leasehold.lock('x').acquire();
+    await cluster.advance('10s');
+    expect(told(waiter)).toEqual([
+      expect.stringMatching(/^still waiting for lock x after 5\.\d s: held by web-1-\w+ for 5 s$/),
+      expect.stringMatching(
+        /^waiting for lock x: its holder web-1-\w+ seems dead, and loses it in 7\.\d s unless/,
+      ),
+    ]);
+    await cluster.settled(acquired);
+    expect(told(waiter)).toHaveLength(2);
+  });
+
+  it('looks again although the clock cannot tell such short times apart', async () => {
+    // At 2 ** 20 ms, where the holder begins to seem dead, it becomes half as precise.
+    const justBefore = 2 ** 20 - 1_000_000 - 5_000;
+    for (let part = 1; part <= 50; part += 1) {
+      await using cluster = new TestCluster();
+      const [holder, waiter] = [cluster.process('web-1'), cluster.process('web-2')];
+      await cluster.advance(justBefore + part / 51);
+      await cluster.settled(holder.leasehold.lock('x').acquire());
+      holder.crash();
+      const acquired = waiter.leasehold.lock('x').acquire();
+      await cluster.settled(acquired);
+      expect(told(waiter)).toHaveLength(2);
+    }
+  });
+
+  it('of close() names the work that ignores its signal', async () => {
+    await using cluster = new TestCluster();
+    const { leasehold, events } = cluster.process('web-1');
+    void leasehold.lock('x').run(stubborn);
+    void leasehold.server('orders').lock('y').run(stubborn);
+    void leasehold.semaphore('z', { permits: 2 }).run(stubborn);
+    void leasehold.job('report', { every: '1s', atMost: '1h' }).run(stubborn);
+    void leasehold.election('leader').run(stubborn);
+    cluster.server('orders');
+    await cluster.advance('10s');
+    void leasehold.close();
+    await cluster.advance('4s');
+    expect(events.filter(({ type }) => type === 'close-waits')).toEqual([]);
+    await cluster.advance('1m');
+    const work = ['lock x', 'lock y', 'semaphore z', 'job report', 'election leader'];
+    expect(events.filter(({ type }) => type === 'close-waits')).toEqual([
+      { type: 'close-waits', work, waitedMs: 5_000 },
+    ]);
+  });
+});
+
+describe('TIMEOUT', () => {
+  const HELD = /held by web-1-\w+ for 3 min/;
+
+  it('names the holder, and how long it has had the lock', async () => {
+    await using cluster = new TestCluster();
+    const [holder, waiter] = [
+      cluster.process('web-1').leasehold,
+      cluster.process('web-2').leasehold,
+    ];
+    await cluster.settled(holder.lock('x').acquire());
+    await cluster.settled(holder.semaphore('s', { permits: 1 }).acquire());
+    await cluster.advance('3m');
+    const waits = [
+      waiter.lock('x').run(stubborn, { timeout: '2s' }),
+      waiter.readWriteLock('x').read.acquire({ timeout: '2s' }),
+      waiter.semaphore('s', { permits: 1 }).acquire({ timeout: '2s' }),
+      waiter.lockAll(['a', 'x']).acquire({ timeout: '2s' }),
+    ];
+    for (const error of await errorsOf(cluster, waits)) expect(error).toMatch(HELD);
+  });
+
+  it('tells another call of the same process, and of a lock server what is known', async () => {
+    await using cluster = new TestCluster();
+    cluster.server('orders');
+    const [a, b] = [cluster.process('a').leasehold, cluster.process('b').leasehold];
+    for (const locks of [a, a.server('orders')]) {
+      await cluster.settled(locks.lock('x').acquire());
+      await cluster.advance('3s');
+      await expect(cluster.settled(locks.lock('x').acquire({ timeout: '2s' }))).rejects.toThrow(
+        'lock x was not granted within 2000 ms: held by another call of this process for 5 s',
+      );
+    }
+    const far = b.server('orders').lock('x').acquire({ timeout: '2s' });
+    await expect(cluster.settled(far)).rejects.toThrow(/2000 ms: another process holds it$/);
+  });
+
+  it('asks whether a small number was meant as seconds', async () => {
+    await using cluster = new TestCluster();
+    const [a, b] = [cluster.process('a').leasehold, cluster.process('b').leasehold];
+    await cluster.settled(a.lock('x').acquire());
+    const HINT = "; numbers are milliseconds: for seconds, write '30s'";
+    const waits = (timeout: Duration) => [
+      b.lock('x').acquire({ timeout }),
+      b.lockAll(['w', 'x']).acquire({ timeout }),
+      b.latch('l', { count: 1 }).wait({ timeout }),
+    ];
+    for (const error of await errorsOf(cluster, waits(30))) {
+      expect(error.split(HINT)).toEqual([expect.anything(), '']);
+    }
+    for (const error of await errorsOf(cluster, waits('30ms'))) {
+      expect(error).not.toContain('milliseconds');
+    }
+  });
+});

@@ -1,0 +1,240 @@
+import { describe, expect, it } from 'vitest';
+import { firstAbort } from '../../../src/util/abort.ts';
+import type { Fault } from '../sim/world/network.ts';
+import type { VirtualProcess } from '../sim/world/process.ts';
+import { failure } from '../unit/told.ts';
+import { FAILS, TTL, endOf, on, rejection, sessionOf } from './world/helpers.ts';
+import { contended, locked } from './world/locked.ts';
+import { World } from './world/world.ts';
+
+describe('an outage of the API server for one process', () => {
+  it('ends its holds by their signal before anybody else is granted', async () => {
+    const { time, a, held, waiting } = await contended(30_000);
+    a.host.cut = true;
+    const cutAt = time.now;
+    await time.settled(firstAbort(held.signal));
+    const lostAt = time.now;
+    expect(lostAt - cutAt).toBeGreaterThan(TTL * 0.8 - TTL / 3 - 100);
+    expect(lostAt - cutAt).toBeLessThanOrEqual(TTL * 0.8);
+    expect(held.signal.reason).toEqual(failure('LOST', 'no renewal succeeded in time'));
+    expect(held.valid).toBe(false);
+    expect(held.validFor).toBe(0);
+    expect(a.eventsOf('session-warning').length).toBeGreaterThan(0);
+    await time.settled(waiting);
+    // A fifth of the ttl is left for the work to stop.
+    expect(time.now - lostAt).toBeGreaterThanOrEqual(TTL / 5);
+    await time.settled(held.release());
+  });
+
+  it('gives the work its margin even when the outage ends right after the loss', async () => {
+    const { time, a, held, waiting } = await contended(30_000);
+    a.host.cut = true;
+    await time.runUntil(() => a.eventsOf('session-lost').length > 0, TTL);
+    const lostAt = time.now;
+    a.host.cut = false;
+    // The process goes on with a new session at once; its lost one must not be blanked too soon.
+    const other = await time.settled(a.acquire('other'));
+    expect(other.valid).toBe(true);
+    await time.settled(waiting);
+    expect(time.now - lostAt).toBeGreaterThanOrEqual(TTL / 5);
+    expect(held.valid).toBe(false);
+  });
+
+  it('leaves the lock to others although it ends right after the loss: nobody renews what is lost', async () => {
+    const { time, a, waiting } = await contended(3_000);
+    a.host.cut = true;
+    await time.runUntil(() => a.eventsOf('session-lost').length > 0, TTL);
+    a.host.cut = false;
+    await time.settled(waiting, TTL);
+  });
+
+  it.each<[string, Fault]>([
+    ['comes late', { kind: 'slow', there: 1, back: 3_000 }],
+    ['is lost', { kind: 'lose-answer', after: 3_000 }],
+  ])('counts from when the last renewal was sent, though its answer %s', async (_, fault) => {
+    const { world, time, a, held } = await locked();
+    let sentAt = 0;
+    world.injectOnce(on('a', 'replace'), fault, () => (sentAt = time.now));
+    await time.advance(TTL / 3 + 3_100);
+    a.host.cut = true;
+    await time.settled(firstAbort(held.signal));
+    expect(time.now - sentAt).toBeCloseTo(TTL * 0.8);
+  });
+
+  it('survives a server that asks for more patience than is left', async () => {
+    const { world, time, a, held } = await locked();
+    world.injectOnce(on('a', 'replace'), { kind: 'refuse', status: 429, retryAfter: 32_000 });
+    await time.advance(60_000);
+    expect(held.valid).toBe(true);
+    expect(a.eventsOf('session-lost')).toEqual([]);
+  });
+
+  it('is told to who held at once, also while others of its process wait', async () => {
+    const { world, time, a, b } = new World();
+    const work = rejection(a.lock('x').run(({ signal }) => firstAbort(signal)));
+    await time.advance(1_000);
+    const next = b.acquire('x');
+    await time.advance(100);
+    const waiting = a.acquire('x');
+    world.store.removeByHand('x');
+    expect(await time.settled(work, 1_000)).toMatchObject({ code: 'LOST' });
+    const both = [next, waiting].map(async (one) => (await one).release());
+    await time.settled(Promise.all(both));
+  });
+
+  it('is no reason to ask a server without end that reads and does not write', async () => {
+    const { world, time, a, held } = await locked();
+    const heal = world.injectEach(on('a', 'replace'), FAILS);
+    expect((await world.sentWithin(10_000)).length).toBeLessThan(20);
+    heal();
+    await time.advance(60_000);
+    expect(held.valid).toBe(true);
+    expect(a.eventsOf('session-lost')).toEqual([]);
+  });
+});
+
+describe('a process that stands still', () => {
+  it('sees that its hold is over before it has run any timer', async () => {
+    const { time, a, b, held } = await locked();
+    await time.advance(1_000);
+    a.host.pause();
+    await time.advance(60_000);
+    expect(held.valid).toBe(false);
+    expect(held.validFor).toBe(0);
+    const next = await time.settled(b.acquire('x'));
+    a.host.resume();
+    await time.advance(1_000);
+    expect(held.signal.aborted).toBe(true);
+    expect(next.valid).toBe(true);
+    const waiting = a.acquire('x');
+    await time.advance(5_000);
+    await time.settled(next.release());
+    expect((await time.settled(waiting)).valid).toBe(true);
+  });
+
+  it('does not hold what it was granted when that answer comes too late', async () => {
+    const { world, time, a, b } = new World();
+    await world.passOn(a.acquire('warm-up'));
+    const late = a.acquire('x');
+    await time.runUntil(() => world.requests.some(on('a', 'create', 'x')), 100);
+    a.host.pause();
+    await time.advance(2 * TTL);
+    expect(world.holders('x')).toHaveLength(1);
+    const held = await time.settled(b.acquire('x'));
+    a.host.resume();
+    await time.advance(1_000);
+    expect(a.eventsOf('acquired').map(({ lock }) => lock)).toEqual(['warm-up']);
+    await time.settled(held.release());
+    expect((await time.settled(late, 5_000)).fence).toBeGreaterThan(held.fence);
+  });
+
+  it('as a waiter is passed over, and waits again', async () => {
+    const { world, time, b, c, held } = await locked();
+    const second = b.acquire('x');
+    await time.runUntil(() => world.queue('x').length === 1, 1_000);
+    const third = c.acquire('x');
+    await time.runUntil(() => world.queue('x').length === 2, 1_000);
+    b.host.pause();
+    await time.advance(2_000);
+    await time.settled(held.release());
+    const next = await time.settled(third, TTL + 5_000);
+    b.host.resume();
+    await time.advance(5_000);
+    expect(next.valid).toBe(true);
+    await time.settled(next.release());
+    expect((await time.settled(second, 5_000)).valid).toBe(true);
+  });
+});
+
+describe('a session that was lost', () => {
+  it('leaves no wait behind that was given up during the outage', async () => {
+    const { world, time, b, c, held } = await locked();
+    const waiting = rejection(b.acquire('x', { timeout: '15s' }));
+    await time.advance(1_000);
+    b.host.cut = true;
+    await time.settled(waiting);
+    await time.advance(TTL);
+    await time.settled(held.release());
+    b.host.cut = false;
+    world.mend();
+    await time.advance(4 * TTL);
+    await time.settled(c.acquire('x'), 100);
+  });
+
+  it.each(['held', 'released'])('keeps nobody waiting for a lock that was %s', async (what) => {
+    const { world, time, a, b, held } = await locked();
+    a.host.cut = true;
+    if (what === 'released') void held.release();
+    await time.advance(4 * TTL);
+    a.host.cut = false;
+    world.mend();
+    await time.advance(2 * TTL);
+    expect(held.valid).toBe(false);
+    expect(world.store.peek('x')).toBeUndefined();
+    await time.settled(b.acquire('x'), 100);
+  });
+
+  it.each(['joined', 'left'])('does not stay in a group that it has %s', async (what) => {
+    const { world, time, a } = new World();
+    const membership = await time.settled(a.groups.group('x').join());
+    a.host.cut = true;
+    if (what === 'left') void membership.leave();
+    await time.advance(4 * TTL);
+    a.host.cut = false;
+    world.mend();
+    await time.advance(2 * TTL);
+    expect(world.store.peek('x')).toBeUndefined();
+  });
+
+  const read = async (a: VirtualProcess) =>
+    (await a.acquire('x', {}, { mode: 'shared' })).release();
+  const tried = (a: VirtualProcess) => a.tryAcquire('x');
+  const join = (a: VirtualProcess) => {
+    const giveUp = new AbortController();
+    a.host.schedule(5_000, () => giveUp.abort());
+    return a.groups.group('x').join({ signal: giveUp.signal });
+  };
+
+  it.each([
+    ['a try', tried, 'hang'],
+    ['a try', tried, 'fail'],
+    ['a reader', read, 'hang'],
+    ['a join', join, 'hang'],
+  ])('leaves no entry of %s that a long outage has cut off (%#)', async (_, ask, requests) => {
+    const { world, time, a, held } = await locked();
+    await time.settled(held.release());
+    world.injectOnce(on('a', 'create'), { kind: 'lose-answer', after: 10 });
+    const asking = endOf(ask(a));
+    await time.runUntil(() => world.holders('x').length > 0, 100);
+    a.host.cut = requests === 'hang';
+    const heal = a.host.cut ? undefined : world.injectEach(() => true, { kind: 'unsent' });
+    await time.advance(8 * TTL);
+    heal?.();
+    a.host.cut = false;
+    world.mend();
+    await time.settled(asking);
+    await time.advance(4 * TTL);
+    expect(world.store.peek('x')).toBeUndefined();
+  });
+
+  it('is removed in the end, however often somebody changes it meanwhile', async () => {
+    const { world, time, a, held } = await locked();
+    const { name } = sessionOf(world, 'a').metadata;
+    const heal = world.injectEach((request) => request.process === 'a' && request.name === name, {
+      kind: 'unsent',
+    });
+    await time.runUntil(() => !held.valid, TTL);
+    heal();
+    let conflicts = 0;
+    world.inject((request) => {
+      const writes = request.verb === 'replace' || request.verb === 'remove';
+      if (request.process !== 'a' || request.name !== name || !writes) return undefined;
+      conflicts += 1;
+      return conflicts <= 12 ? { kind: 'refuse', status: 409, reason: 'Conflict' } : undefined;
+    });
+    await time.settled(a.acquire('y'));
+    await time.advance(6 * TTL);
+    expect(conflicts).toBeGreaterThan(12);
+    expect(world.store.peek(name)).toBeUndefined();
+  });
+});

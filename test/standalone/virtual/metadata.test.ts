@@ -1,0 +1,133 @@
+import { describe, expect, it } from 'vitest';
+import { parseEntry } from '../../../src/protocol/entry.ts';
+import { metadataOf, type Metadata } from '../../../src/protocol/metadata.ts';
+import { HOLDER_PREFIX, QUEUE_PREFIX } from '../../../src/protocol/record.ts';
+import { on, rejection, sleep } from './world/helpers.ts';
+import { locked } from './world/locked.ts';
+import { World } from './world/world.ts';
+
+/** What the entries of lock `x` say, of those who hold or of those who wait. */
+function said(world: World, prefix = HOLDER_PREFIX): (Metadata | undefined)[] {
+  const annotations = Object.entries(world.store.peek('x')?.metadata.annotations ?? {});
+  return annotations.flatMap(([key, text]) => {
+    const entry = key.startsWith(prefix) && parseEntry(key.slice(prefix.length), text);
+    return entry ? [metadataOf(entry)] : [];
+  });
+}
+
+const migration = { why: 'migration of "orders", 2 = 3', change: 4711, urgent: true };
+const backup = { why: 'backup' };
+
+describe('metadata', () => {
+  it('stands in the record while one waits, and goes with it into the hold', async () => {
+    const { world, time, a, b, held } = await locked({ metadata: migration });
+    expect(said(world)).toEqual([migration]);
+    const next = b.acquire('x', { metadata: backup });
+    await time.runUntil(() => world.queue('x').length === 1, 1_000);
+    expect(said(world, QUEUE_PREFIX)).toEqual([backup]);
+    await time.settled(held.release());
+    const second = await time.settled(next);
+    expect(said(world)).toEqual([backup]);
+    await time.settled(second.release());
+    await time.settled(a.lock('x').tryAcquire({ metadata: backup }));
+    expect(said(world)).toEqual([backup]);
+  });
+
+  it('costs nothing while those of one process take short turns', async () => {
+    const { world, time, a } = new World();
+    const works = [migration, backup, migration].map(async (metadata) => {
+      const held = await a.acquire('x', { metadata });
+      await sleep(world, 900);
+      await held.release();
+    });
+    await time.settled(Promise.all(works), 5_000);
+    const writes = world.requestsOn('x').filter((request) => request !== 'a watch');
+    expect(writes).toEqual(['a create', 'a remove']);
+  });
+
+  it('is of whoever holds for long, of those of a process that take turns', async () => {
+    const { world, time, a, b, held: first } = await locked({ metadata: migration });
+    const second = a.acquire('x', { metadata: backup });
+    const third = a.acquire('x');
+    await time.settled(first.release());
+    const turn = await time.settled(second);
+    expect(said(world)).toEqual([migration]);
+    await time.advance(1_500);
+    expect(said(world)).toEqual([backup]);
+    await time.settled(turn.release());
+    const last = await time.settled(third);
+    const waiting = b.acquire('x');
+    world.injectOnce(on('a', 'replace', 'x'), { kind: 'refuse', status: 409, reason: 'Conflict' });
+    await time.advance(1_500);
+    expect(said(world)).toEqual([undefined]);
+    await time.settled(last.release());
+    await world.passOn(waiting);
+    await world.closeAll(a, b);
+  });
+
+  it('is told anew of whoever held before, also where the answer for another was lost', async () => {
+    const { world, time, a, held: first } = await locked({ metadata: migration });
+    const second = a.acquire('x', { metadata: backup });
+    const third = a.acquire('x', { metadata: migration });
+    await time.settled(first.release());
+    world.injectOnce(on('a', 'replace', 'x'), { kind: 'lose-answer' });
+    await time.advance(1_500);
+    expect(said(world)).toEqual([backup]);
+    await time.settled((await second).release());
+    const last = await time.settled(third);
+    await time.advance(1_500);
+    expect(said(world)).toEqual([migration]);
+    await time.settled(last.release());
+  });
+
+  it('does not bring back an entry that somebody has taken out', async () => {
+    const { world, time, a, held: first } = await locked({ metadata: migration });
+    const second = a.acquire('x', { metadata: backup });
+    await time.settled(first.release());
+    const turn = await time.settled(second);
+    world.injectEach(on('a', 'watch', 'x'), { kind: 'lose-request' });
+    world.store.removeByHand('x');
+    await time.advance(1_500);
+    expect(world.store.peek('x')).toBeUndefined();
+    expect(turn.valid).toBe(false);
+  });
+
+  it('that cannot be stored keeps no process from ending', async () => {
+    const { world, time, a, held: first } = await locked({ metadata: migration });
+    const second = a.acquire('x', { metadata: backup });
+    await time.settled(first.release());
+    const turn = await time.settled(second);
+    world.injectEach(on('a', 'replace', 'x'), { kind: 'fail', status: 503, done: false });
+    await time.advance(3_000);
+    await time.settled(turn.release());
+    await time.settled(a.close());
+    expect(a.host.timers).toBe(0);
+  });
+
+  it('of readers that share an entry is that of the first who still reads', async () => {
+    const { world, time, a } = new World();
+    const read = { mode: 'shared' } as const;
+    const first = await time.settled(a.acquire('x', { metadata: migration }, read));
+    const second = await time.settled(a.acquire('x', { metadata: backup }, read));
+    await time.advance(2_000);
+    expect(said(world)).toEqual([migration]);
+    await time.settled(first.release());
+    await time.advance(1_500);
+    expect(said(world)).toEqual([backup]);
+    await time.settled(second.release());
+  });
+
+  it('is refused before anything is sent if it is too long or not flat', async () => {
+    const { world, a } = new World();
+    const bad = [{ text: 'x'.repeat(300) }, { deep: {} }, { none: Number.NaN }, ['one']];
+    for (const metadata of bad as unknown as Metadata[]) {
+      for (const take of [
+        a.lock('x').acquire({ metadata }),
+        a.lock('x').tryAcquire({ metadata }),
+      ]) {
+        expect(await rejection(take)).toMatchObject({ code: 'INVALID_ARGUMENT' });
+      }
+    }
+    expect(world.requestsOn('x')).toEqual([]);
+  });
+});

@@ -1,0 +1,178 @@
+import { describe, expect, it } from 'vitest';
+import { HOLDER_PREFIX, QUEUE_PREFIX } from '../../../src/protocol/record.ts';
+import { FORBIDDEN, must, on, rejection, sessionOf, sleep } from './world/helpers.ts';
+import { contended, locked } from './world/locked.ts';
+import { World } from './world/world.ts';
+
+const LOCK = { labels: { 'leasehold.dev/role': 'lock' } };
+
+describe('a full queue', () => {
+  it('keeps at most 64 entries, and everybody is served', async () => {
+    const { world, time } = new World();
+    const processes = Array.from({ length: 71 }, (_, index) => world.process(`p${String(index)}`));
+    const first = await time.settled((processes[0] ?? world.process('p')).acquire('x'));
+    let most = 0;
+    let served = 0;
+    time.afterStep(() => (most = Math.max(most, world.queue('x').length)));
+    const works = processes.slice(1).map(async (process) => {
+      const held = await process.acquire('x');
+      served += 1;
+      await held.release();
+    });
+    await time.advance(10_000);
+    // Those who come at the same moment may join before they see that it is full.
+    expect(world.queue('x').length).toBeLessThanOrEqual(64);
+    expect(most).toBeLessThanOrEqual(70);
+    await time.settled(first.release());
+    await time.settled(Promise.all(works), 120_000);
+    expect(served).toBe(70);
+    expect(processes.flatMap((process) => process.eventsOf('queue-full')).length).toBeGreaterThan(
+      0,
+    );
+    await world.closeAll(...processes);
+  });
+
+  it('takes nobody out who holds, by a request with which it has left the queue before', async () => {
+    const { world, time, held: first } = await locked();
+    let leaver = '';
+    world.inject(({ process, verb, body }) => {
+      const leaves = verb === 'patch' && JSON.stringify(body).includes(':null');
+      if (!leaves || leaver !== '') return undefined;
+      leaver = process;
+      return { kind: 'late', after: 20, lands: 30_000 };
+    });
+    const works = Array.from({ length: 70 }, async (_, index) => {
+      const process = world.process(`p${String(index)}`);
+      const held = await process.acquire('x');
+      if (process.name === leaver) await sleep(world, 10_000);
+      expect(held.valid).toBe(true);
+      await held.release();
+    });
+    // All are back in the queue.
+    await time.advance(25_000);
+    await time.settled(first.release());
+    await time.settled(Promise.all(works), 60_000);
+  });
+});
+
+describe('a record that cannot be used', () => {
+  it('blocks when the annotation of a holder cannot be read', async () => {
+    for (const way of ['acquire', 'tryAcquire'] as const) {
+      const { world, time, a } = new World();
+      const annotations = { [`${HOLDER_PREFIX}0a-1`]: 'garbage' };
+      world.store.create({ metadata: { name: 'x', ...LOCK, annotations } }, { manager: 'kubectl' });
+      const error = await time.settled(rejection(a[way]('x')));
+      expect(error).toMatchObject({ code: 'UNREADABLE_RECORD' });
+      expect(world.holders('x')).toEqual(['0a-1']);
+      world.store.editByHand('x', { annotations: { [`${HOLDER_PREFIX}0a-1`]: null } });
+      await time.advance(5);
+      expect((await time.settled(a.acquire('x'), 1_000)).valid).toBe(true);
+    }
+  });
+
+  it('is left alone when it is somebody else’s', async () => {
+    for (const way of ['acquire', 'tryAcquire'] as const) {
+      const { world, time, a } = new World();
+      const lease = { metadata: { name: 'x' }, spec: { holderIdentity: 'controller' } };
+      world.store.create(lease, { manager: 'controller' });
+      const before = must(world.store.peek('x'));
+      const error = await time.settled(rejection(a[way]('x')));
+      expect(error).toMatchObject({ code: 'FOREIGN_LEASE' });
+      expect(world.store.peek('x')).toEqual(before);
+    }
+  });
+
+  it('is released all the same when an unreadable holder appears beside', async () => {
+    const { world, time, held } = await locked();
+    world.store.editByHand('x', { annotations: { [`${HOLDER_PREFIX}0a-1`]: 'garbage' } });
+    await time.settled(held.release(), 1_000);
+    expect(world.holders('x')).toEqual(['0a-1']);
+  });
+
+  it('does not block when the annotation of a waiter cannot be read', async () => {
+    const { world, time, held, waiting } = await contended(100);
+    world.store.editByHand('x', { annotations: { [`${QUEUE_PREFIX}0a-1`]: 'garbage' } });
+    await time.settled(held.release());
+    await time.settled(waiting, 1_000);
+  });
+
+  it('of a newer version is waited for, and never dropped', async () => {
+    const { world, time, a } = new World();
+    const text = 'v=2 session=new-1 uid=u permits=3';
+    const annotations = { [`${HOLDER_PREFIX}0a-1`]: text };
+    world.store.create({ metadata: { name: 'x', ...LOCK, annotations } }, { manager: 'newer' });
+    const error = rejection(a.acquire('x', { timeout: '9m' }));
+    expect(await time.settled(error)).toMatchObject({ code: 'TIMEOUT' });
+    expect(await time.settled(a.tryAcquire('x'))).toBeUndefined();
+    expect(world.store.peek('x')?.metadata.annotations).toMatchObject(annotations);
+  });
+
+  it('and a session that is none is never revoked', async () => {
+    const { world, time, b } = new World();
+    world.store.create(
+      { metadata: { name: 'victim' }, spec: { holderIdentity: 'me' } },
+      { manager: 'me' },
+    );
+    const { uid } = must(world.store.peek('victim')).metadata;
+    const text = `v=1 session=victim uid=${String(uid)} ttl=2 mode=exclusive`;
+    const annotations = { [`${HOLDER_PREFIX}0a-1`]: text };
+    world.store.create({ metadata: { name: 'x', ...LOCK, annotations } }, { manager: 'forger' });
+    await time.settled(rejection(b.acquire('x', { timeout: '60s' })));
+    expect(world.store.peek('victim')?.spec?.holderIdentity).toBe('me');
+    expect(world.requests.length).toBeLessThan(200);
+  });
+});
+
+describe('names', () => {
+  it('that are no DNS subdomains are kept in an annotation', async () => {
+    const { world, time, a } = new World();
+    const held = await time.settled(a.acquire('Rechnungen / 2026'));
+    expect(held.name).toBe('Rechnungen / 2026');
+    const lease = world.store.names().find((name) => name.startsWith('rechnungen-2026-')) ?? '';
+    expect(world.store.peek(lease)?.metadata.annotations).toMatchObject({
+      'leasehold.dev/name': 'Rechnungen / 2026',
+    });
+    expect(world.store.peek(lease)?.spec).toMatchObject({
+      holderIdentity: sessionOf(world, 'a').metadata.name,
+      leaseDurationSeconds: 2_147_483_647,
+    });
+  });
+});
+
+describe('a watch', () => {
+  for (const watchList of [true, false]) {
+    const server = watchList ? 'with' : 'without';
+    it(`that breaks or goes silent does not stop a waiter (server ${server} WatchList)`, async () => {
+      const { world, a, b } = new World({ watchList });
+      for (const trouble of ['cut', 'silence'] as const) {
+        const held = await world.time.settled(a.acquire('x'));
+        const waiting = b.acquire('x');
+        await world.time.advance(5_000);
+        for (const watch of b.requests.watches) watch[trouble]();
+        if (trouble === 'cut') await world.time.advance(1_000);
+        await world.time.settled(held.release());
+        const next = await world.time.settled(waiting, trouble === 'cut' ? 1_000 : 13_000);
+        await world.time.settled(next.release());
+      }
+    });
+  }
+
+  it('from too old a version begins anew', async () => {
+    const { world, a, b } = new World({ watchList: false });
+    const held = await world.time.settled(a.acquire('x'));
+    world.compactedBefore = Number.POSITIVE_INFINITY;
+    const waiting = b.acquire('x');
+    await world.time.advance(1_000);
+    world.compactedBefore = 0;
+    await world.time.advance(6_000);
+    await world.time.settled(held.release());
+    await world.time.settled(waiting, 1_000);
+  });
+
+  it('that may not be opened is an error, not an endless wait', async () => {
+    const { world, time, b } = await locked();
+    world.injectEach(on('b', 'watch', 'x'), FORBIDDEN);
+    const error = await time.settled(rejection(b.acquire('x')), 10_000);
+    expect(error).toMatchObject({ code: 'FORBIDDEN' });
+  });
+});

@@ -1,0 +1,286 @@
+import { describe, expect, it } from 'vitest';
+import type { WaitOptions } from '../../../src/primitives/state/patience.ts';
+import type { Fault, SentRequest } from '../sim/world/network.ts';
+import type { VirtualProcess } from '../sim/world/process.ts';
+import { FORBIDDEN, MINUTE, guardSays, on, rejection, sleep } from './world/helpers.ts';
+import { locked } from './world/locked.ts';
+import { World } from './world/world.ts';
+
+const UNAUTHORIZED: Fault = { kind: 'refuse', status: 401, reason: 'Unauthorized' };
+const UNAVAILABLE: Fault = { kind: 'fail', status: 503, done: false };
+
+/** Everything that waits for the API server: resolves once it has got what it waits for. */
+const WAITS: Record<string, (process: VirtualProcess) => Promise<unknown>> = {
+  mutex: (process) => process.lock('x').acquire(),
+  'read-write lock': (process) => process.lock('x', { mode: 'shared' }).acquire(),
+  semaphore: (process) => process.locks.semaphore('x', 3).acquire(),
+  'several locks': (process) => process.locks.lockAll(['x', 'y']).acquire(),
+  election: (process) => process.election('x').acquire(),
+  'observed election': (process) => process.election('x').observe().next(),
+  job: (process) =>
+    new Promise((resolve, reject) => {
+      process.schedules.job('x', { every: '1s', atMost: '1s' }).run(resolve).catch(reject);
+    }),
+  group: (process) => process.groups.group('x').join(),
+  'observed group': (process) => process.groups.group('x').observe().next(),
+  shards: (process) =>
+    new Promise((resolve, reject) => {
+      process.shards.shards('x', { count: 1 }).run(resolve).catch(reject);
+    }),
+  latch: (process) => process.shared.latch('open', { count: 1 }).wait(),
+  'count-down': (process) => process.shared.latch('x', { count: 1 }).countDown(),
+  barrier: (process) => process.shared.barrier('x', { parties: 1 }).arrive(),
+  counter: (process) => process.shared.counter('x').add(1),
+};
+
+it('a new process waits until an API server that has just started knows its permissions', async () => {
+  const { world, time } = new World();
+  const [server] = world.controlPlane.servers;
+  if (!server) throw new RangeError('there is no API server');
+  server.forbids = true;
+  const acquired = world.process('a').acquire('x');
+  await time.advance(MINUTE);
+  server.forbids = false;
+  await time.settled(acquired, 5_000);
+});
+
+it('a new process waits although only one of two API servers has just started', async () => {
+  const { world, time, a } = new World();
+  await time.settled(a.shared.counter('x').get());
+  // The other one answers whether it is ready, and all that reads.
+  for (const _ of [1, 2]) world.injectOnce(on('a', 'create'), FORBIDDEN);
+  await time.settled(a.acquire('x'), 1_000);
+});
+
+/** Process `a` has used Leases before. */
+async function begun(): Promise<World> {
+  const { world, time, a } = new World();
+  await time.settled(a.shared.latch('open', { count: 1 }).countDown());
+  return world;
+}
+
+/** From now on the API server answers it with `fault`. */
+async function refusing(fault: Fault) {
+  const { world, a } = await begun();
+  const stop = world.inject(({ process }) => (process === 'a' ? fault : undefined));
+  return { world, a, stop };
+}
+
+describe.each(Object.entries(WAITS))('a wait: %s', (_, begin) => {
+  it('goes on after a restart of the API server, which denies everything at first', async () => {
+    const { world, a, stop } = await refusing(FORBIDDEN);
+    const waiting = begin(a);
+    await world.time.advance(2 * MINUTE);
+    const told = a.eventsOf('api-trouble');
+    expect(told[0]?.error).toContain('not permitted for now');
+    expect(told.length).toBeLessThan(5);
+    stop();
+    await world.time.settled(waiting, 20_000);
+  });
+
+  it('fails when the permission does not come back', async () => {
+    const { world, a } = await refusing(FORBIDDEN);
+    const startedAt = world.time.now;
+    const error = await world.time.settled(rejection(begin(a)), 6 * MINUTE);
+    expect(error).toMatchObject({ code: 'FORBIDDEN' });
+    expect(world.time.now - startedAt).toBeGreaterThan(4 * MINUTE);
+  });
+
+  it('fails at once where there was no permission', async () => {
+    const { world, time } = new World();
+    world.inject(() => FORBIDDEN);
+    const error = await time.settled(rejection(begin(world.process('a'))), 1_000);
+    expect(error).toMatchObject({ code: 'FORBIDDEN' });
+  });
+
+  it.each([
+    ['whose credentials are refused', UNAUTHORIZED, '401'],
+    ['that is unavailable', UNAVAILABLE, '503'],
+  ])('tells within seconds of an API server %s', async (__, fault, status) => {
+    const { world, a, stop } = await refusing(fault);
+    const waiting = begin(a);
+    await world.time.advance(3_000);
+    const told = a.eventsOf('api-trouble');
+    expect(told[0]?.error).toContain(status);
+    await world.time.advance(MINUTE);
+    expect(a.eventsOf('api-trouble').length).toBeLessThan(5);
+    await world.time.advance(10 * MINUTE);
+    expect(a.eventsOf('api-trouble').length).toBeGreaterThan(told.length);
+    stop();
+    await world.time.settled(waiting, 20_000);
+  });
+});
+
+describe('a trouble', () => {
+  it('is told again when it becomes another one, and not at each retry', async () => {
+    const { world, a, stop } = await refusing(UNAVAILABLE);
+    const adding = a.shared.counter('x').add(1);
+    await world.time.advance(10_000);
+    stop();
+    const faults = [FORBIDDEN, UNAUTHORIZED, UNAVAILABLE];
+    let requests = 0;
+    const stopAll = world.inject(({ process }) => {
+      requests += 1;
+      return process === 'a' ? faults[requests % faults.length] : undefined;
+    });
+    await world.time.advance(MINUTE);
+    const told = a.eventsOf('api-trouble').map(({ error }) => /503|401|403/.exec(error)?.[0]);
+    expect(told.sort()).toEqual(['401', '403', '503']);
+    stopAll();
+    await world.time.settled(adding, 5_000);
+  });
+
+  it('is told at the end of a run although there was the same one at its beginning', async () => {
+    const { world, time, a } = new World();
+    let began = false;
+    const job = a.schedules.job('report', { every: '1m', atMost: '50s' });
+    void job.run(async () => {
+      began = true;
+      await sleep(world, 20_000);
+    });
+    await time.advance(1_000);
+    world.injectOnce(on('a', 'replace', 'report'), UNAVAILABLE);
+    await time.runUntil(() => began, MINUTE);
+    await time.advance(10_000);
+    expect(a.eventsOf('api-trouble')).toMatchObject([{ lease: 'report' }]);
+    world.inject((request) => (on('a', 'replace', 'report')(request) ? UNAVAILABLE : undefined));
+    await time.advance(15_000);
+    expect(a.eventsOf('api-trouble')).toHaveLength(2);
+  });
+});
+
+describe('who waits already when the credentials end', () => {
+  const behind: Record<string, (process: VirtualProcess) => Promise<unknown>> = {
+    lock: (process) => process.lock('x').acquire(),
+    election: (process) => process.election('led').acquire(),
+    'observed election': async (process) => {
+      const observed = process.election('led').observe();
+      await observed.next();
+      return observed.next();
+    },
+    latch: (process) => process.shared.latch('closed', { count: 1 }).wait(),
+    barrier: (process) => process.shared.barrier('phase', { parties: 2 }).arrive(),
+  };
+
+  it.each(Object.entries(behind))('is told why within seconds: %s', async (_, wait) => {
+    const { world, time, a, b } = new World();
+    await time.settled(b.lock('x').acquire());
+    await time.settled(b.election('led').acquire());
+    wait(a).catch(() => undefined);
+    await time.advance(30_000);
+    expect(a.eventsOf('api-trouble')).toEqual([]);
+    world.inject(({ process }) => (process === 'a' ? UNAUTHORIZED : undefined));
+    for (const watch of a.requests.watches) watch.cut();
+    await time.advance(6_000);
+    expect(a.eventsOf('api-trouble')[0]?.error).toContain('401');
+  });
+});
+
+describe('a permission', () => {
+  it('that one of several API servers denies now and then ends no job', async () => {
+    const { world, time, a } = new World();
+    let runs = 0;
+    const job = a.schedules.job('report', { every: '10s', atMost: '5s' });
+    job.run(() => void (runs += 1)).catch((error: unknown) => world.fail(error));
+    await time.advance(30_000);
+    let deniedAt = 0;
+    world.inject((request) => {
+      const isDenied = on('a', 'replace', 'report')(request) && time.now > deniedAt + 25_000;
+      if (isDenied) deniedAt = time.now;
+      return isDenied ? FORBIDDEN : undefined;
+    });
+    await time.advance(10 * MINUTE);
+    expect(runs).toBeGreaterThan(60);
+  });
+
+  it('that was never there is missed at once, whatever else is permitted', async () => {
+    const { world, a } = await begun();
+    world.inject((request) => (on('a', 'patch')(request) ? FORBIDDEN : undefined));
+    await world.time.settled(world.process('b').acquire('x'));
+    const error = await world.time.settled(rejection(a.lock('x').acquire()), 1_000);
+    expect(error).toMatchObject({ code: 'FORBIDDEN' });
+  });
+
+  it.each([
+    'leasehold-guard/force: not yours',
+    'exceeded quota: leases',
+    'admission webhook "labels" denied the request: no label',
+  ])('is not what an admission refuses: %s', async (message) => {
+    const { world, a } = await refusing({ ...FORBIDDEN, message });
+    const error = await world.time.settled(rejection(a.shared.counter('x').add(1)), 1_000);
+    expect(error).toMatchObject({ code: 'FORBIDDEN' });
+    expect((error as Error).message).not.toContain('any more');
+  });
+});
+
+describe('who gives up', () => {
+  const calls: Record<string, (process: VirtualProcess, how: WaitOptions) => Promise<unknown>> = {
+    lock: (process, how) => process.lock('x').acquire(how),
+    'several locks': (process, how) => process.locks.lockAll(['x', 'y']).acquire(how),
+    semaphore: (process, how) => process.locks.semaphore('x', 3).acquire(how),
+    counter: (process, how) => process.shared.counter('x').add(1, how),
+    latch: (process, how) => process.shared.latch('x', { count: 1 }).wait(how),
+    barrier: (process, how) => process.shared.barrier('x', { parties: 1 }).arrive(how),
+  };
+
+  /** The errors from this one down to its first cause. */
+  function codes(error: unknown): unknown[] {
+    if (!(error instanceof Error)) return [];
+    return [(error as { code?: unknown }).code, ...codes(error.cause)];
+  }
+
+  it.each(Object.entries(calls))('is told of the last refusal: %s', async (_, call) => {
+    for (const [fault, code] of [
+      [FORBIDDEN, 'FORBIDDEN'],
+      [UNAUTHORIZED, 'UNAUTHORIZED'],
+      [UNAVAILABLE, 'API_UNREACHABLE'],
+    ] as const) {
+      const { world, a } = await refusing(fault);
+      const error = await world.time.settled(rejection(call(a, { timeout: '10s' })), 16_000);
+      expect(codes(error)).toContain('TIMEOUT');
+      expect(codes(error)).toContain(code);
+    }
+  });
+
+  it.each<[string, (process: VirtualProcess, how: WaitOptions) => Promise<unknown>]>([
+    ['somebody else holds the lock', (process, how) => process.lock('x').acquire(how)],
+    ['the latch is closed', (process, how) => process.shared.latch('y', { count: 1 }).wait(how)],
+  ])('as %s, is told of no trouble that is over', async (_, wait) => {
+    const { world, a } = await begun();
+    await world.time.settled(world.process('b').acquire('x'));
+    const stop = world.inject(({ process }) => (process === 'a' ? UNAVAILABLE : undefined));
+    const waiting = rejection(wait(a, { timeout: '10s' }));
+    await world.time.advance(2_000);
+    expect(a.eventsOf('api-trouble')).not.toEqual([]);
+    stop();
+    const error = await world.time.settled(waiting);
+    expect(codes(error)).toEqual(['TIMEOUT']);
+  });
+
+  it('as it only tries, is told at once', async () => {
+    const { world, a } = await refusing(FORBIDDEN);
+    const error = await world.time.settled(rejection(a.lock('x').tryAcquire()), 1_000);
+    expect(error).toMatchObject({ code: 'FORBIDDEN' });
+    expect((error as Error).message).toContain('not permitted for now');
+  });
+});
+
+describe('a guard that says later', () => {
+  it('is asked once a second at most by whoever waits for a lock', async () => {
+    const { world, time, a, b } = await locked();
+    a.crash();
+    const isSettling = ({ process, verb, name }: SentRequest): boolean =>
+      process === 'b' && name === 'x' && (verb === 'replace' || verb === 'remove');
+    let until: number | undefined;
+    world.inject((request) => {
+      if (!isSettling(request)) return undefined;
+      until ??= time.now + 20_000;
+      return time.now < until ? guardSays('settle') : undefined;
+    });
+    await time.settled(b.acquire('x'), 60_000);
+    const asked = world.requests.filter(isSettling).map(({ at }) => at);
+    const pauses = asked.slice(1).map((at, index) => at - (asked[index] ?? 0));
+    expect(Math.min(...pauses)).toBeGreaterThanOrEqual(1_000);
+    expect(b.eventsOf('api-trouble')).toHaveLength(1);
+  });
+});

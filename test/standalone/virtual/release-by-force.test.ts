@@ -1,0 +1,240 @@
+import { describe, expect, it } from 'vitest';
+import { HOLDER_PREFIX } from '../../../src/protocol/record.ts';
+import {
+  findHolder,
+  releaseHolder,
+  tellHolder,
+  type Holder,
+} from '../../../src/admin/repair/release-by-force.ts';
+import { revoke } from '../../../src/admin/repair/revoke.ts';
+import { failure } from '../unit/told.ts';
+import { TTL, guardSays, must, on, rejection, sessionOf } from './world/helpers.ts';
+import { peek, present, tools } from './world/tools.ts';
+import { World } from './world/world.ts';
+
+const GARBAGE = (id: string) => ({ [HOLDER_PREFIX + id]: 'garbage' });
+
+/** What somebody on call does to lock `x`. */
+function onCall(world: World) {
+  const { workshop, host } = tools(world);
+  const { time } = world;
+  const find = (attempt?: string) => time.settled(findHolder(workshop, 'x', attempt));
+  return {
+    ...{ workshop, host, find },
+    look: async (attempt?: string) => must((await find(attempt)).holder),
+    release: (holder: Holder, limit?: number) =>
+      time.settled(releaseHolder(workshop, holder), limit),
+    refusal: (holder: Holder, limit?: number) =>
+      time.settled(rejection(releaseHolder(workshop, holder)), limit),
+    tell: (holder: Holder) => time.settled(tellHolder(workshop, holder)),
+  };
+}
+
+/** Process `a` holds the lock, `b` waits for it if that is wanted, and somebody on call has looked at it. */
+async function seen({ isAwaited = false } = {}) {
+  const world = new World();
+  const { time, a, b } = world;
+  const held = await time.settled(a.lock('x').acquire());
+  const waiting = isAwaited ? b.lock('x').acquire() : undefined;
+  await time.advance(3_000);
+  const op = onCall(world);
+  const holder = await op.look();
+  const next = (limit: number) => time.settled(must(waiting), limit);
+  return { world, time, a, b, held, next, op, holder };
+}
+
+describe('release by force', () => {
+  it('grants to the next in one write, and a holder that watches learns at once', async () => {
+    const { world, time, a, held, next, op, holder } = await seen({ isAwaited: true });
+    expect(holder.session).toMatchObject({ state: 'present', identity: 'a' });
+    const before = world.requests.length;
+    const released = await op.release(holder);
+    expect(released).toMatchObject({ kind: 'released', deleted: false, confirmed: true });
+    expect(world.requestsOn('x', before).filter((sent) => sent.startsWith('op'))).toEqual([
+      'op replace',
+    ]);
+    const following = await next(50);
+    expect(following.fence).toBeGreaterThan(held.fence);
+    await time.advance(10);
+    expect(held.valid).toBe(false);
+    expect(held.signal.reason).toMatchObject({ code: 'LOST' });
+    // Its other locks are untouched, and its session goes on.
+    expect(a.eventsOf('session-lost')).toEqual([]);
+    await time.settled(held.release());
+    expect(following.valid).toBe(true);
+  });
+
+  it('deletes the Lease when nobody waits', async () => {
+    const { world, op, holder } = await seen();
+    expect(await op.release(holder)).toMatchObject({ deleted: true, granted: [] });
+    expect(world.store.peek('x')).toBeUndefined();
+  });
+
+  it.each(['remove', 'replace'] as const)(
+    'is refused at once where the guard wants a verb for it: %s',
+    async (verb) => {
+      const { world, op, holder } = await seen({ isAwaited: verb === 'replace' });
+      world.injectEach(on('op', verb, 'x'), guardSays('settle'));
+      expect(await op.refusal(holder, 100)).toMatchObject({ code: 'FORBIDDEN' });
+    },
+  );
+
+  it('says what it did where the guard lets it empty the record, and somebody comes before the end', async () => {
+    const { world, op, holder } = await seen();
+    let removals = 0;
+    world.inject((request) => {
+      if (!on('op', 'remove', 'x')(request)) return undefined;
+      removals += 1;
+      return removals === 1
+        ? guardSays('delete')
+        : { kind: 'refuse', status: 409, reason: 'Conflict' };
+    });
+    const released = await op.release(holder, 100);
+    expect(released).toMatchObject({ kind: 'released', deleted: false, confirmed: false });
+  });
+
+  it('is learnt at the next renewal by a holder that does not watch its lock', async () => {
+    const { world, time, a } = new World();
+    // Such a process has a hundred others that it watches.
+    for (let lock = 0; lock < 100; lock += 1) {
+      await time.settled(a.lock(`other-${String(lock)}`).acquire());
+    }
+    await time.advance(2_000);
+    const held = await time.settled(a.lock('x').acquire());
+    await time.advance(2_000);
+    const op = onCall(world);
+    const holder = await op.look();
+    await op.release(holder);
+    await time.advance(20);
+    // This is what a steal is: only the fence protects.
+    expect(held.valid).toBe(true);
+    expect(await op.tell(holder)).toBe(true);
+    await time.runUntil(() => !held.valid, TTL / 3 + 100);
+    expect(held.signal.reason).toMatchObject({ code: 'LOST' });
+    expect(a.eventsOf('lost')).toHaveLength(1);
+    expect(sessionOf(world, 'a').metadata.annotations ?? {}).toEqual({});
+  });
+
+  it('is learnt by a paused holder when it goes on', async () => {
+    const { time, a, held, next, op, holder } = await seen({ isAwaited: true });
+    a.host.pause();
+    await op.release(holder);
+    await op.tell(holder);
+    const following = await next(50);
+    await time.advance(4_000);
+    a.host.resume();
+    await time.advance(20);
+    expect(held.valid).toBe(false);
+    expect(following.valid).toBe(true);
+  });
+
+  it('leaves whoever was granted meanwhile alone, however long the answer takes', async () => {
+    const { time, b, held, next, op, holder } = await seen({ isAwaited: true });
+    await time.settled(held.release());
+    const following = await next(1_000);
+    expect(await op.release(holder)).toMatchObject({ kind: 'gone', holders: [{}] });
+    expect(following.valid).toBe(true);
+    await time.settled(following.release());
+    // Made again under the same name by another.
+    const other = await time.settled(b.lock('x').acquire());
+    expect(await op.release(holder)).toMatchObject({ kind: 'gone' });
+    expect(other.valid).toBe(true);
+  });
+
+  it('goes on when others join or edit, and never twice', async () => {
+    const { world, time, b, op, holder } = await seen();
+    const waiting = b.lock('x').acquire();
+    await time.advance(3_000);
+    world.store.editByHand('x', { labels: { team: 'billing' } });
+    expect(await op.release(holder)).toMatchObject({ kind: 'released', granted: [{}] });
+    const next = await time.settled(waiting, 50);
+    expect(peek(world, 'x').metadata.labels).toMatchObject({ team: 'billing' });
+    expect(await op.release(holder)).toMatchObject({ kind: 'gone' });
+    expect(next.valid).toBe(true);
+  });
+
+  it.each(['replace', 'remove'] as const)(
+    'knows its own %s again whose answer was lost',
+    async (verb) => {
+      const isAwaited = verb === 'replace';
+      const { world, next, op, holder } = await seen({ isAwaited });
+      world.injectOnce(on('op', verb, 'x'), { kind: 'lose-answer', after: 50 });
+      expect(await op.release(holder)).toMatchObject({
+        ...{ kind: 'released', deleted: !isAwaited, confirmed: false },
+        granted: isAwaited ? [{}] : [],
+      });
+      if (isAwaited) expect((await next(100)).valid).toBe(true);
+    },
+  );
+
+  it('says so when it is unknown whether it was done', async () => {
+    const { world, held, op, holder } = await seen();
+    world.inject((request) => {
+      if (!on('op', 'remove', 'x')(request)) return undefined;
+      op.host.cut = true;
+      return { kind: 'lose-request', after: 50 };
+    });
+    expect(await op.refusal(holder, 60_000)).toEqual(failure('API_UNREACHABLE', 'unknown'));
+    expect(held.valid).toBe(true);
+  });
+
+  it('stops when a session that was shown as silent renews again', async () => {
+    const { world, time, a } = new World();
+    const held = await time.settled(a.lock('x').acquire());
+    await time.advance(5_100);
+    a.host.cut = true;
+    await time.advance(9_000);
+    const op = onCall(world);
+    const holder = await op.look();
+    a.host.cut = false;
+    await time.advance(4_000);
+    expect(held.valid).toBe(true);
+    expect(await op.release(holder)).toEqual({ kind: 'revived' });
+    expect(held.valid).toBe(true);
+  });
+
+  it('passes over waiters whose session was revoked', async () => {
+    const { world, time, b, op } = await seen();
+    void rejection(b.lock('x').acquire());
+    await time.advance(100);
+    const waiting = world.c.lock('x').acquire();
+    await time.advance(100);
+    b.crash();
+    await time.settled(revoke(op.workshop, await present(world, op.workshop, 'b'), true));
+    await op.release(await op.look());
+    expect((await time.settled(waiting, 50)).valid).toBe(true);
+  });
+
+  it('removes a holder that cannot be read, when it is named', async () => {
+    const { world, time, a } = new World();
+    const metadata = { name: 'x', annotations: { ...GARBAGE('0a-1'), ...GARBAGE('0c-1') } };
+    world.store.create({ metadata }, { manager: 'kubectl' });
+    const op = onCall(world);
+    const holder = await op.look('0a-1');
+    expect(holder).toMatchObject({ entry: undefined, session: undefined });
+    await op.release(holder);
+    await op.release(await op.look('0c-1'));
+    expect(world.store.peek('x')).toBeUndefined();
+    await time.settled(a.lock('x').acquire());
+    world.store.editByHand('x', { annotations: GARBAGE('0b-1') });
+    const several = await op.find();
+    expect(several.holder).toBeUndefined();
+    expect(several.record?.unreadableHolders).toEqual(['0b-1']);
+    await op.release(await op.look('0b-1'));
+    expect(world.holders('x')).toHaveLength(1);
+  });
+
+  it('finds what there is', async () => {
+    const { world, time } = new World();
+    const op = onCall(world);
+    expect(await op.find()).toEqual({ record: undefined, holder: undefined });
+    await time.settled(world.process('a').lock('x').acquire());
+    const other = await op.find('ffffffff-1');
+    expect(other.holder).toBeUndefined();
+    expect(other.record?.holders).toHaveLength(1);
+    world.store.removeByHand('x');
+    world.store.create({ metadata: { name: 'x' }, spec: { holderIdentity: 'me' } });
+    const error = rejection(findHolder(op.workshop, 'x'));
+    expect(await time.settled(error)).toMatchObject({ code: 'FOREIGN_LEASE' });
+  });
+});

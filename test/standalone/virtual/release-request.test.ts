@@ -1,0 +1,111 @@
+import { describe, expect, it } from 'vitest';
+import { askToRelease } from '../../../src/primitives/lock/release-request.ts';
+import { rejection } from './world/helpers.ts';
+import { contended, locked } from './world/locked.ts';
+import { peek, tools } from './world/tools.ts';
+import { World } from './world/world.ts';
+
+const REQUEST = 'release.leasehold.dev/';
+
+/** Reasons in the record, whomever they are for. */
+function requests(world: World): string[] {
+  const { annotations = {} } = peek(world, 'x').metadata;
+  return Object.entries(annotations).flatMap(([key, text]) =>
+    key.startsWith(REQUEST) ? [text] : [],
+  );
+}
+
+describe('a request to release a lock', () => {
+  it('is heard once by the holder, which decides, however many ask', async () => {
+    const { world, time, b, c, held } = await locked();
+    let heard = 0;
+    held.releaseRequested.addEventListener('abort', () => (heard += 1));
+    await time.advance(1_500);
+    const lock = b.lock('x');
+    expect(await time.settled(lock.requestRelease({ reason: 'a deployment waits' }))).toBe(1);
+    expect(await time.settled(c.lock('x').requestRelease())).toBe(1);
+    await time.advance(100);
+    expect(heard).toBe(1);
+    expect(held.releaseRequested.reason).toMatchObject({
+      code: 'ABORTED',
+      message: 'somebody asks for lock x: a deployment waits',
+    });
+    expect(world.requestsOn('x').filter((one) => / replace$/.test(one))).toEqual(['b replace']);
+    await time.advance(60_000);
+    expect(held.valid).toBe(true);
+    expect(held.signal.aborted).toBe(false);
+    await time.settled(held.release());
+    expect(world.store.peek('x')).toBeUndefined();
+    expect(await time.settled(lock.requestRelease())).toBe(0);
+  });
+
+  it('is for those who hold, and ends with their holds', async () => {
+    const { world, time, b, held, waiting: next } = await contended(1_500);
+    await time.settled(b.lock('x').requestRelease({ reason: 'mine' }));
+    expect(requests(world)).toEqual(['mine']);
+    await time.settled(held.release());
+    const granted = await time.settled(next);
+    expect(requests(world)).toEqual([]);
+    await time.advance(5_000);
+    expect(granted.releaseRequested.aborted).toBe(false);
+    await time.settled(granted.release());
+  });
+
+  it('lets the lock leave a process whose own callers wait for it', async () => {
+    const { world, time, a, b, held } = await locked();
+    const order: string[] = [];
+    const take = async (process: typeof a, name: string): Promise<void> => {
+      const turn = await process.acquire('x');
+      order.push(name);
+      await turn.release();
+    };
+    const turns = [take(a, 'a')];
+    await time.advance(1_500);
+    turns.push(take(b, 'b'));
+    await time.runUntil(() => world.queue('x').length === 1, 1_000);
+    await time.settled(b.lock('x').requestRelease());
+    await time.advance(100);
+    await time.settled(held.release());
+    await time.settled(Promise.all(turns));
+    expect(order).toEqual(['b', 'a']);
+  });
+
+  it('reaches all readers, and one that begins to listen late', async () => {
+    const { time, a, b, c } = new World();
+    const read = { mode: 'shared' } as const;
+    const readers = [
+      await time.settled(a.acquire('x', {}, read)),
+      await time.settled(a.acquire('x', {}, read)),
+      await time.settled(b.acquire('x', {}, read)),
+    ];
+    await time.advance(1_500);
+    expect(await time.settled(c.lock('x').requestRelease())).toBe(2);
+    await time.advance(100);
+    expect(readers.map(({ releaseRequested }) => releaseRequested.aborted)).toEqual([
+      true,
+      true,
+      true,
+    ]);
+    await time.settled(Promise.all(readers.map((held) => held.release())));
+  });
+
+  it('does not reach whoever held when it was shown and does no more', async () => {
+    const { world, time, a, b } = new World();
+    const { workshop } = tools(world);
+    const held = await time.settled(a.acquire('x'));
+    const shown = peek(world, 'x').metadata.annotations ?? {};
+    const attempt = Object.keys(shown)[0]?.split('/')[1] ?? '';
+    await time.settled(held.release());
+    const other = await time.settled(b.acquire('x'));
+    expect(await time.settled(askToRelease(workshop, 'x', '', [attempt]))).toEqual([]);
+    expect(requests(world)).toEqual([]);
+    await time.settled(other.release());
+  });
+
+  it('is refused with a reason that is too long', async () => {
+    const { world, a } = new World();
+    const asking = rejection(a.lock('x').requestRelease({ reason: 'x'.repeat(300) }));
+    expect(await asking).toMatchObject({ code: 'INVALID_ARGUMENT' });
+    expect(world.requestsOn('x')).toEqual([]);
+  });
+});

@@ -1,0 +1,339 @@
+import { describe, expect, it } from 'vitest';
+import { firstAbort } from '../../../src/util/abort.ts';
+import { resignRequest, withResignRequest } from '../../../src/protocol/election-lease.ts';
+import {
+  askToResign,
+  awaitResignation,
+  findLeader,
+  forceResign,
+  type Asked,
+} from '../../../src/admin/repair/resign.ts';
+import { notesOf } from '../unit/notes-of.ts';
+import type { Fault } from '../sim/world/network.ts';
+import { alone, candidate, contested, led, leaseOf, unled } from './world/candidates.ts';
+import { FORBIDDEN, must, on, rejection, sleep } from './world/helpers.ts';
+import { RETRY_PERIOD } from './world/times.ts';
+import { World } from './world/world.ts';
+
+/** As `leasehold resign` writes it. */
+function ask(world: World, to?: string): void {
+  const asked = withResignRequest(leaseOf(world), to);
+  expect(world.store.replace(asked, { manager: 'kubectl' }).kind).toBe('done');
+}
+
+describe('a leader that is asked to resign', () => {
+  it('stops its work, keeps the Lease until that has ended, and then gives it up', async () => {
+    const { world, time, a, b } = unled();
+    let stoppedAt = 0;
+    void a.election.run(async ({ signal }) => {
+      await firstAbort(signal);
+      expect(signal.reason).toMatchObject({ code: 'ABORTED' });
+      await sleep(world, 7_000);
+      stoppedAt = time.now;
+    });
+    await time.advance(5_000);
+    const waiting = b.lead();
+    await time.advance(1_000);
+    const askedAt = time.now;
+    ask(world);
+    await time.advance(RETRY_PERIOD + 100);
+    expect(a.process.eventsOf('resign-requested')).toHaveLength(1);
+    expect(a.election.leadership?.signal.aborted).toBe(true);
+    await time.advance(3_000);
+    // Its work is still ending: it renews, and nobody else may lead.
+    expect(a.election.leadership?.valid).toBe(true);
+    expect(leaseOf(world).spec?.holderIdentity).toBe('a_1');
+    const next = await time.settled(waiting);
+    expect(stoppedAt).toBeGreaterThan(askedAt);
+    expect(time.now - stoppedAt).toBeLessThan(10);
+    expect(next.identity).toBe('b_1');
+    expect(notesOf(leaseOf(world))).toEqual({});
+    // The old leader stands again, behind the new one.
+    await time.advance(60_000);
+    expect(next.valid).toBe(true);
+    expect(a.process.eventsOf('leading')).toHaveLength(1);
+  });
+
+  it('gives the Lease up by one write after the renewal that has found the request', async () => {
+    const { world, time, term } = await led();
+    await time.advance(1_000);
+    term.signal.addEventListener('abort', () => void term.resign());
+    ask(world);
+    const from = world.requests.length;
+    await time.runUntil(() => leaseOf(world).spec?.holderIdentity === '', RETRY_PERIOD);
+    expect(world.requestsOn('controller', from)).toEqual([
+      'a replace',
+      'a get',
+      'a replace',
+      'a replace',
+    ]);
+  });
+
+  it('stands back for a retry period after its work has ended', async () => {
+    const { world, time, a } = unled();
+    let resignedAt: number | undefined;
+    const again = new Promise<number>((resolve) => {
+      void a.election.run(async ({ signal }) => {
+        if (resignedAt !== undefined) resolve(time.now);
+        await firstAbort(signal);
+        await sleep(world, 3 * RETRY_PERIOD);
+        resignedAt = time.now;
+      });
+    });
+    await time.advance(5_000);
+    ask(world);
+    const backAt = await time.settled(again);
+    expect(backAt - (resignedAt ?? 0)).toBeGreaterThanOrEqual(RETRY_PERIOD);
+  });
+
+  it('hands over to the candidate that the request names', async () => {
+    const { world, time, a, b, term } = await led();
+    const c = candidate(world, 'c');
+    void b.lead();
+    const wanted = c.lead();
+    await time.advance(1_000);
+    ask(world, 'c');
+    await time.runUntil(() => term.signal.aborted, RETRY_PERIOD + 100);
+    expect(term.valid).toBe(true);
+    await time.settled(term.resign());
+    expect((await time.settled(wanted, 1_000)).identity).toBe('c_1');
+    expect(a.process.eventsOf('leadership-released')[0]?.transferTo).toBe('c');
+    expect(b.election.leadership).toBeUndefined();
+  });
+
+  it('that is paused honours the request when it goes on within its term, and no other', async () => {
+    const { world, time, a, b, term } = await contested(1_000);
+    a.process.host.pause();
+    ask(world);
+    await time.advance(5_000);
+    a.process.host.resume();
+    await time.advance(RETRY_PERIOD);
+    expect(term.signal.reason).toMatchObject({ code: 'ABORTED' });
+    await time.settled(term.resign());
+    await time.advance(100);
+    expect(b.election.leadership?.valid).toBe(true);
+  });
+
+  it('ignores a request for another term, which goes with the next change of hands', async () => {
+    const { world, time, a, term } = await led();
+    const annotations = { 'leasehold.dev/resign': 'a_1/7', 'leasehold.dev/resign-to': 'b' };
+    world.store.editByHand('controller', { annotations });
+    await time.advance(30_000);
+    expect(term.valid).toBe(true);
+    expect(term.signal.aborted).toBe(false);
+    expect(leaseOf(world).metadata.annotations).toEqual(annotations);
+    await time.settled(term.resign());
+    expect(notesOf(leaseOf(world))).toEqual({});
+    expect(a.process.eventsOf('resign-requested')).toEqual([]);
+  });
+
+  it('leaves nothing of the request when it dies instead', async () => {
+    const { world, time, a, b } = await led();
+    a.process.crash();
+    ask(world, 'a');
+    const next = await time.settled(b.lead());
+    expect(notesOf(leaseOf(world))).toEqual({});
+    await time.advance(30_000);
+    expect(next.signal.aborted).toBe(false);
+  });
+});
+
+describe('work of run() whose own process ends the term', () => {
+  it('ends before the candidate leads to whom that is transferred', async () => {
+    const { world, time } = new World();
+    const [a, b, c] = [candidate(world, 'a'), candidate(world, 'b'), candidate(world, 'c')];
+    let endedAt = Number.POSITIVE_INFINITY;
+    void a.election.run(async ({ signal }) => {
+      await firstAbort(signal);
+      await sleep(world, 3_000);
+      endedAt = time.now;
+    });
+    await time.advance(100);
+    void b.lead();
+    const wanted = c.lead();
+    await time.advance(1_000);
+    const transferred = a.election.transfer('c');
+    await time.settled(wanted, 5_000);
+    expect(time.now).toBeGreaterThanOrEqual(endedAt);
+    await time.settled(transferred, 100);
+  });
+
+  it.each(['itself', 'in answer to its signal'])('may ask for that %s', async (how) => {
+    const { world, time, a, b } = unled();
+    let endedAt = Number.POSITIVE_INFINITY;
+    void a.election.run(async ({ signal }) => {
+      if (how === 'itself') await a.election.resign();
+      else {
+        await new Promise<void>((stop) => {
+          signal.addEventListener('abort', () => void a.election.resign().then(stop));
+        });
+      }
+      await sleep(world, 3_000);
+      endedAt = time.now;
+    });
+    await time.advance(100);
+    const next = b.lead();
+    if (how !== 'itself') await time.settled(a.election.transfer('b'), 5_000);
+    await time.settled(next, 5_000);
+    expect(time.now).toBeGreaterThanOrEqual(endedAt);
+  });
+});
+
+describe('a request', () => {
+  it('is for one term, and may be written by hand', async () => {
+    const { world, time, term } = await led();
+    const annotations = { 'leasehold.dev/resign': 'a_1/0', 'leasehold.dev/resign-to': '' };
+    world.store.editByHand('controller', { annotations });
+    expect(resignRequest(leaseOf(world))).toEqual({ transferTo: undefined });
+    await time.runUntil(() => term.signal.aborted, RETRY_PERIOD + 100);
+    await time.settled(term.resign());
+    world.store.editByHand('controller', { annotations: { 'leasehold.dev/resign': '/0' } });
+    expect(resignRequest(leaseOf(world))).toBeUndefined();
+  });
+});
+
+describe('whoever asks', () => {
+  /** Somebody on call, who has looked at the term that goes on. */
+  async function onCall(world: World) {
+    const { workshop } = world.process('op');
+    const { time } = world;
+    const find = () => findLeader(workshop, 'controller');
+    const term = await time.settled(find());
+    const act = (how: typeof askToResign, to?: string) =>
+      time.settled(how(workshop, must(term), to));
+    const next = (asked: Asked, timeout = 15_000) =>
+      awaitResignation(workshop, must(term), must(asked.lease), { timeout, settle: 2_000 });
+    return { find, act, next };
+  }
+
+  it('is told who leads next', async () => {
+    const { world, time, b, term } = await led();
+    term.signal.addEventListener('abort', () => void term.resign(), { once: true });
+    void b.lead();
+    await time.advance(1_000);
+    const { act, next } = await onCall(world);
+    // Somebody edits between the look and the write.
+    world.store.editByHand('controller', { labels: { team: 'billing' } });
+    const asked = await act(askToResign);
+    expect(asked.kind).toBe('written');
+    expect(await time.settled(next(asked))).toMatchObject({
+      ...{ kind: 'resigned', lease: { spec: { holderIdentity: 'b_1' } } },
+    });
+  });
+
+  it('asks no leader but the one that was shown', async () => {
+    const { world, time, b, term } = await led();
+    const { act } = await onCall(world);
+    await time.settled(term.resign());
+    const next = await time.settled(b.lead());
+    const lease = { spec: { holderIdentity: 'b_1' } };
+    for (const how of [askToResign, forceResign]) {
+      expect(await act(how)).toMatchObject({ kind: 'over', inDoubt: false, lease });
+    }
+    await time.advance(30_000);
+    expect(next.valid).toBe(true);
+    expect(next.signal.aborted).toBe(false);
+  });
+
+  it.each([false, true])(
+    'is told when the leader does not resign: because it is away: %s',
+    async (isAway) => {
+      const { world, time, a, term } = await led();
+      const { act, next } = await onCall(world);
+      if (isAway) a.process.host.pause();
+      const awaited = await time.settled(next(await act(askToResign, 'b'), 5_000));
+      expect(awaited).toEqual({ kind: 'still-leads', renewed: !isAway });
+      expect(term.signal.aborted).toBe(!isAway);
+    },
+  );
+
+  it('is not told that the leader still leads when nobody can tell', async () => {
+    const { world, time } = await led();
+    const { act, next } = await onCall(world);
+    const forced = await act(forceResign);
+    world.injectEach(on('op', 'get'), { kind: 'lose-answer', after: 50 });
+    const error = await time.settled(rejection(next(forced)));
+    expect(error).toMatchObject({ code: 'API_UNREACHABLE' });
+  });
+
+  it('asks once, whatever becomes of the answer', async () => {
+    const { world } = await led();
+    const { act } = await onCall(world);
+    world.injectOnce(on('op', 'replace'), { kind: 'lose-answer', after: 50 });
+    expect((await act(askToResign)).kind).toBe('written');
+    expect(world.requests.filter(on('op', 'replace'))).toHaveLength(1);
+  });
+
+  it('may force a leader, which learns at its next renewal that it has lost its term', async () => {
+    const { world, time, a, b } = unled();
+    // Not watched by the invariants: until then two believe to lead.
+    const leading = await time.settled(a.election.acquire());
+    const waiting = b.election.acquire();
+    await time.advance(1_000);
+    const { act } = await onCall(world);
+    world.injectOnce(on('op', 'replace'), { kind: 'lose-answer', after: 50 });
+    expect(await act(forceResign)).toMatchObject({ kind: 'over', inDoubt: true });
+    await time.settled(waiting, 100);
+    await time.advance(RETRY_PERIOD + 100);
+    expect(leading.valid).toBe(false);
+    expect(a.process.eventsOf('leadership-lost')[0]?.reason).toBe('taken');
+  });
+
+  it('touches no lock, no session, and nothing of the coordinated election', async () => {
+    const { world, time, a } = new World();
+    const { find } = await onCall(world);
+    expect(await time.settled(find())).toBeUndefined();
+    await time.settled(a.lock('controller').acquire());
+    expect(await time.settled(rejection(find()))).toMatchObject({ code: 'FOREIGN_LEASE' });
+    const coordinated = { leaseTransitions: 1, strategy: 'OldestEmulationVersion' };
+    const heartbeatOfNode = { leaseDurationSeconds: 40 };
+    for (const spec of [coordinated, heartbeatOfNode]) {
+      world.store.removeByHand('controller');
+      const metadata = { name: 'controller' };
+      world.store.create({ metadata, spec: { holderIdentity: 'x', ...spec } });
+      expect(await time.settled(rejection(find()))).toMatchObject({ code: 'FOREIGN_LEASE' });
+    }
+  });
+});
+
+/** How the API server answers for a second. */
+const TROUBLES: Record<string, Fault> = {
+  'denies everything, as after a restart': FORBIDDEN,
+  'is busy and asks for a long pause': { kind: 'refuse', status: 429, retryAfter: 30_000 },
+  'does not accept the credentials': { kind: 'refuse', status: 401 },
+  fails: { kind: 'fail', status: 503, done: false },
+  'refuses by a webhook': {
+    ...FORBIDDEN,
+    message: 'admission webhook "x" denied the request: starting',
+  },
+  'is not reached': { kind: 'unsent' },
+};
+
+describe('a resignation', () => {
+  it.each(Object.entries(TROUBLES))(
+    'is stored soon after a second in which the API server %s',
+    async (_, fault) => {
+      const { world, time, a, term } = await led();
+      await time.advance(5_000);
+      const stop = world.inject(({ process }) => (process === 'a' ? fault : undefined));
+      void term.resign();
+      await time.advance(1_000);
+      stop();
+      await time.advance(700);
+      expect(leaseOf(world).spec?.holderIdentity).toBe('');
+      expect(a.process.eventsOf('leadership-released')).toHaveLength(1);
+    },
+  );
+
+  it('is stored although the API server comes back shortly before the end of a short term', async () => {
+    const times = { leaseDuration: '3s', renewDeadline: '2s', retryPeriod: '500ms' } as const;
+    const { world, time, process, lead } = alone(times);
+    const term = await time.settled(lead());
+    process.host.cut = true;
+    void term.resign();
+    await time.advance(1_500);
+    process.host.cut = false;
+    await time.advance(400);
+    expect(leaseOf(world).spec?.holderIdentity).toBe('');
+  });
+});

@@ -1,0 +1,238 @@
+import { describe, expect, it } from 'vitest';
+import { NAME_ANNOTATION, PERMITS_ANNOTATION } from '../../../src/protocol/lease.ts';
+import { QUEUE_PREFIX } from '../../../src/protocol/record.ts';
+import { findSemaphore, resize, type ShownSemaphore } from '../../../src/primitives/lock/resize.ts';
+import type { Held } from '../../../src/primitives/lock/held.ts';
+import { revoke } from '../../../src/admin/repair/revoke.ts';
+import type { VirtualProcess } from '../sim/world/process.ts';
+import { failure } from '../unit/told.ts';
+import { guardSays, must, on, rejection } from './world/helpers.ts';
+import { peek, present, tools } from './world/tools.ts';
+import { World as AnyWorld } from './world/world.ts';
+
+/** Processes use semaphore `gpu`, and state that it has 2 permits. Somebody on call resizes it. */
+class World extends AnyWorld {
+  readonly workshop = tools(this).workshop;
+
+  acquire(process: VirtualProcess, permits = 1): Promise<Held> {
+    return this.time.settled(process.locks.semaphore('gpu', 2).acquire({ permits }));
+  }
+
+  /** Waits, and tells whether it still does. */
+  waiter(process: VirtualProcess) {
+    const waiting = process.locks.semaphore('gpu', 2).acquire();
+    const state = { waiting, waits: true };
+    void waiting.then(() => (state.waits = false));
+    return state;
+  }
+
+  async look(stated?: number): Promise<ShownSemaphore> {
+    return must(await this.time.settled(findSemaphore(this.workshop, 'gpu', stated)));
+  }
+
+  resize(shown: ShownSemaphore, permits: number) {
+    return this.time.settled(resize(this.workshop, shown, permits));
+  }
+
+  async lookAndResize(permits: number, stated?: number) {
+    return this.resize(await this.look(stated), permits);
+  }
+
+  get annotation(): string | undefined {
+    return peek(this, 'gpu').metadata.annotations?.[PERMITS_ANNOTATION];
+  }
+}
+
+describe('a semaphore that is resized', () => {
+  it('lets waiters in when it grows, by one write of the record', async () => {
+    const { world, time, a, b, c, d } = new World();
+    await world.acquire(a, 2);
+    const waiters = [];
+    for (const process of [b, c, d]) {
+      waiters.push(world.waiter(process));
+      await time.advance(5_000);
+    }
+    const before = world.requests.length;
+    const semaphore = await world.look();
+    expect(semaphore).toMatchObject({ stated: 2, limit: 2 });
+    const spec = structuredClone(peek(world, 'gpu').spec);
+    expect(await world.resize(semaphore, 4)).toMatchObject({
+      ...{ kind: 'resized', created: false, deleted: false, confirmed: true, lease: { spec } },
+    });
+    expect(world.requestsOn('gpu', before).filter((sent) => sent.startsWith('op'))).toEqual([
+      'op get',
+      'op replace',
+    ]);
+    await time.advance(50);
+    expect(waiters.map(({ waits }) => waits)).toEqual([false, false, true]);
+    expect(world.annotation).toBe('limit=4 stated=2');
+    expect(await world.look()).toMatchObject({ stated: 2, limit: 4 });
+  });
+
+  it('takes nothing from those who hold when it shrinks, and lets nobody in until there is room', async () => {
+    const { world, time, a, b, c } = new World();
+    const [first, second] = [await world.acquire(a), await world.acquire(b)];
+    const next = world.waiter(c);
+    await world.lookAndResize(1);
+    await time.advance(5_000);
+    expect([first.valid, second.valid]).toEqual([true, true]);
+    await time.settled(first.release());
+    await time.advance(5_000);
+    expect(next.waits).toBe(true);
+    await time.settled(second.release());
+    await time.settled(next.waiting, 50);
+  });
+
+  it('lets nobody in with no permits, and stays while nobody is in it', async () => {
+    const { world, time, a, b } = new World();
+    const held = await world.acquire(a);
+    await world.lookAndResize(0);
+    const tried = b.locks.semaphore('gpu', 2).tryAcquire();
+    expect(await time.settled(tried)).toBeUndefined();
+    await time.settled(held.release());
+    await time.settled(a.close());
+    expect(peek(world, 'gpu').spec?.holderIdentity).toBe('');
+    expect(world.annotation).toBe('limit=0 stated=2');
+    const next = world.waiter(b);
+    await time.advance(30_000);
+    expect(next.waits).toBe(true);
+    // What the record says is what is stated while nobody is in it.
+    expect(await world.look()).toMatchObject({ stated: 2, limit: 0 });
+    await world.lookAndResize(1);
+    await time.settled(next.waiting, 50);
+  });
+
+  it('is as its programs state again: the annotation goes, and the Lease if nobody is in it', async () => {
+    const { world, time, a } = new World();
+    const held = await world.acquire(a);
+    await world.lookAndResize(5);
+    expect(await world.lookAndResize(2)).toMatchObject({ kind: 'resized', deleted: false });
+    expect(world.annotation).toBeUndefined();
+    await world.lookAndResize(5);
+    await time.settled(held.release());
+    expect(await world.lookAndResize(2)).toMatchObject({ kind: 'resized', deleted: true });
+    expect(world.store.peek('gpu')).toBeUndefined();
+    await world.acquire(a, 2);
+  });
+
+  it('can be resized before anybody is in it', async () => {
+    const { world, time, workshop } = new World();
+    expect(await time.settled(findSemaphore(workshop, 'Gpu / EU'))).toBeUndefined();
+    const found = must(await time.settled(findSemaphore(workshop, 'Gpu / EU', 2)));
+    expect(await world.resize(found, 2)).toEqual({ kind: 'already' });
+    const created = await world.resize(found, 3);
+    expect(created).toMatchObject({ kind: 'resized', created: true, confirmed: true });
+    const { metadata } = peek(world, found.name.lease);
+    expect(metadata).toMatchObject({
+      labels: { 'leasehold.dev/role': 'lock' },
+      annotations: { [NAME_ANNOTATION]: 'Gpu / EU', [PERMITS_ANNOTATION]: 'limit=3 stated=2' },
+    });
+    for (const { locks } of [world.a, world.b, world.c]) {
+      await time.settled(locks.semaphore('Gpu / EU', 2).acquire());
+    }
+    expect(world.holders(found.name.lease)).toHaveLength(3);
+  });
+
+  it('changes nothing where the number is that already, and nothing that others changed meanwhile', async () => {
+    const { world, a } = new World();
+    await world.acquire(a);
+    const [mine, theirs] = [await world.look(), await world.look()];
+    const before = world.requests.length;
+    expect(await world.resize(mine, 2)).toEqual({ kind: 'already' });
+    expect(world.requestsOn('gpu', before)).toEqual([]);
+    await world.resize(theirs, 7);
+    const resized = { limit: 7, stated: 2 };
+    expect(await world.resize(mine, 5)).toEqual({ kind: 'changed', resized });
+    expect(await world.resize(mine, 7)).toEqual({ kind: 'already' });
+    expect(world.annotation).toBe('limit=7 stated=2');
+  });
+
+  it('goes on when others come and go, even if the Lease goes with them', async () => {
+    const { world, time, a, b } = new World();
+    const held = await world.acquire(a);
+    const semaphore = await world.look();
+    await world.acquire(b);
+    world.store.editByHand('gpu', { labels: { team: 'billing' } });
+    await world.resize(semaphore, 3);
+    expect(peek(world, 'gpu').metadata.labels).toMatchObject({ team: 'billing' });
+    expect(world.holders('gpu')).toHaveLength(2);
+    await world.lookAndResize(2);
+    const again = await world.look();
+    await time.settled(held.release());
+    await time.settled(b.close());
+    expect(world.store.peek('gpu')).toBeUndefined();
+    expect(await world.resize(again, 3)).toMatchObject({ created: true });
+    expect(world.annotation).toBe('limit=3 stated=2');
+  });
+
+  it.each(['replace', 'remove', 'create'] as const)(
+    'knows its own %s again whose answer was lost',
+    async (verb) => {
+      const { world, a } = new World();
+      if (verb === 'replace') await world.acquire(a);
+      if (verb === 'remove') await world.lookAndResize(3, 2);
+      world.injectOnce(on('op', verb, 'gpu'), { kind: 'lose-answer', after: 50 });
+      expect(await world.lookAndResize(verb === 'remove' ? 2 : 4, 2)).toMatchObject({
+        ...{ kind: 'resized', created: verb === 'create', deleted: verb === 'remove' },
+        confirmed: false,
+      });
+    },
+  );
+
+  it('is told what the guard says', async () => {
+    const { world, time, workshop, a } = new World();
+    await world.acquire(a);
+    const semaphore = await world.look();
+    world.injectEach(on('op', 'replace', 'gpu'), guardSays('queue'));
+    const error = await time.settled(rejection(resize(workshop, semaphore, 3)), 100);
+    expect(error).toMatchObject({ code: 'FORBIDDEN' });
+  });
+});
+
+describe('what the programs of a semaphore state', () => {
+  it('is what the living state, where they disagree', async () => {
+    const { world, time, workshop, a, b } = new World();
+    await world.acquire(a, 2);
+    void rejection(world.waiter(b).waiting);
+    await time.advance(3_000);
+    const entries = Object.entries(peek(world, 'gpu').metadata.annotations ?? {});
+    const [key = '', text = ''] = entries.find(([name]) => name.startsWith(QUEUE_PREFIX)) ?? [];
+    world.store.editByHand('gpu', { annotations: { [key]: text.replace('of=2', 'of=3') } });
+    expect(await time.settled(rejection(findSemaphore(workshop, 'gpu')))).toEqual(
+      failure('INVALID_ARGUMENT', /state different numbers .* 2 \(a-.*\) and 3 \(b-/),
+    );
+    expect(await world.look(3)).toMatchObject({ stated: 3, limit: 3 });
+    b.crash();
+    await time.settled(revoke(workshop, await present(world, workshop, 'b'), true));
+    expect(await world.look()).toMatchObject({ stated: 2 });
+  });
+
+  it('overrides a number that was changed for programs of before', async () => {
+    const { world, a } = new World();
+    await world.lookAndResize(9, 3);
+    await world.acquire(a, 2);
+    expect(await world.look()).toMatchObject({ stated: 2, limit: 2 });
+    expect(await world.lookAndResize(2)).toEqual({ kind: 'already' });
+    await world.lookAndResize(4);
+    expect(world.annotation).toBe('limit=4 stated=2');
+  });
+
+  it('is refused out of range, and of what is no semaphore', async () => {
+    const { world, time, workshop, a } = new World();
+    const find = (stated?: number) =>
+      time.settled(rejection(findSemaphore(workshop, 'gpu', stated)));
+    for (const stated of [0, 1.5, 1_000_001]) {
+      expect(await find(stated)).toMatchObject({ code: 'INVALID_ARGUMENT' });
+    }
+    const semaphore = await world.look(2);
+    for (const permits of [-1, 1.5, 1_000_001, Number.NaN]) {
+      const error = await rejection(resize(workshop, semaphore, permits));
+      expect(error).toMatchObject({ code: 'INVALID_ARGUMENT' });
+    }
+    const held = await time.settled(a.lock('gpu').acquire());
+    expect(await find(2)).toEqual(failure('FOREIGN_LEASE', /no semaphore: .* in mode exclusive/));
+    await time.settled(held.release());
+    world.store.create({ metadata: { name: 'gpu' }, spec: { holderIdentity: 'me' } });
+    expect(await find(2)).toMatchObject({ code: 'FOREIGN_LEASE' });
+  });
+});

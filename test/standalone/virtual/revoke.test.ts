@@ -1,0 +1,123 @@
+import { describe, expect, it } from 'vitest';
+import { ROLE_LABEL, VOID_ANNOTATION } from '../../../src/protocol/lease.ts';
+import { bury, locksOf, revoke, settleLocks } from '../../../src/admin/repair/revoke.ts';
+import { observeSession } from '../../../src/session/session-state.ts';
+import { failure } from '../unit/told.ts';
+import { TTL, guardSays, on, rejection, sessionOf } from './world/helpers.ts';
+import { peek, present, tools } from './world/tools.ts';
+import { World } from './world/world.ts';
+
+/** What somebody may do to a session, which lives on. */
+const EDITS = [{ annotations: { [VOID_ANNOTATION]: '0a-1' } }, { labels: { [ROLE_LABEL]: null } }];
+
+/** Process `a` holds these locks, and somebody on call has looked at its session. */
+async function seen(locks = ['x'], world = new World()) {
+  const { time, a, b } = world;
+  const [held] = await time.settled(Promise.all(locks.map((lock) => a.lock(lock).acquire())));
+  const { workshop, list } = tools(world);
+  const session = await present(world, workshop, 'a');
+  const { name, uid = '' } = session.lease.metadata;
+  return {
+    ...{ world, time, a, b, held, workshop, list, session, name, uid },
+    observe: () => time.settled(observeSession(workshop, session)),
+    revoke: (isAlive: boolean) => time.settled(revoke(workshop, session, isAlive)),
+    settle: () => time.settled(settleLocks(workshop, list, { name, uid }), 10_000),
+  };
+}
+
+describe('revoke', () => {
+  it.each(EDITS)('frees all of a dead process, and nothing of one with %o', async (edit) => {
+    const { world, time, a, b } = new World();
+    const other = await time.settled(b.lock('w').acquire());
+    world.store.editByHand(sessionOf(world, 'b').metadata.name, edit);
+    const { list, name, uid, observe, ...person } = await seen(['x', 'y', 'z'], world);
+    void rejection(a.lock('w').acquire());
+    const waiting = [b.lock('x').acquire(), b.lock('y').acquire()];
+    await time.advance(3_000);
+    a.crash();
+    const involved = await locksOf(list, { name, uid });
+    const numbers = involved.map(
+      ({ holds, waits }) => `${String(holds.length)}/${String(waits.length)}`,
+    );
+    expect(numbers.toSorted()).toEqual(['0/1', '1/0', '1/0', '1/0']);
+    expect(await observe()).toMatchObject({ renewed: false, session: { state: 'present' } });
+    const revoked = await person.revoke(false);
+    expect(revoked).toMatchObject({ kind: 'revoked', lease: { spec: { holderIdentity: '' } } });
+    const settled = await person.settle();
+    expect(settled.map(({ lease }) => lease.metadata.name).sort()).toEqual(['w', 'x', 'y', 'z']);
+    await time.settled(Promise.all(waiting), 100);
+    expect(world.store.peek('z')).toBeUndefined();
+    expect(world.queue('w')).toEqual([]);
+    expect(other.valid).toBe(true);
+    expect(await person.revoke(false)).toMatchObject({ kind: 'already' });
+    if (revoked.kind !== 'revoked') throw new Error(revoked.kind);
+    expect(await time.settled(bury(person.workshop, revoked.lease))).toBe(true);
+  });
+
+  it('takes the dead out of a lock first where the guard wants to see that', async () => {
+    const { world, a, name, ...person } = await seen(['x', 'y']);
+    a.crash();
+    await person.revoke(true);
+    world.injectEach(
+      (request) => request.verb === 'remove' && world.holders(request.name).length > 0,
+      guardSays('delete'),
+    );
+    const done = { held: true, deleted: true, error: undefined };
+    expect(await person.settle()).toMatchObject([done, done]);
+    expect(world.store.names()).toEqual([name]);
+  });
+
+  it('waits for what the guard sees a moment later, a second and more', async () => {
+    const { world, time, a, ...person } = await seen();
+    a.crash();
+    await person.revoke(true);
+    const until = time.now + 5_000;
+    world.injectEach(({ verb }) => verb === 'remove' && time.now < until, guardSays('settle'));
+    const before = world.requests.length;
+    expect(await person.settle()).toMatchObject([{ deleted: true, error: undefined }]);
+    const writes = world.requestsOn('x', before).filter((sent) => sent === 'op remove');
+    expect(writes.length).toBeLessThanOrEqual(6);
+  });
+
+  it('is told at once to wait for what has not expired, or to have the verb for it', async () => {
+    const { world, time, workshop, session } = await seen();
+    world.inject(({ process }) => (process === 'op' ? guardSays('held') : undefined));
+    const error = await time.settled(rejection(revoke(workshop, session, true)), 100);
+    expect(error).toEqual(failure('FORBIDDEN', /held.*the verb steal/));
+  });
+
+  it('is noticed by a living process at its next renewal', async () => {
+    const { time, a, held, ...person } = await seen();
+    expect((await person.observe()).renewed).toBe(true);
+    await person.revoke(true);
+    await time.runUntil(() => !held?.valid, TTL / 3 + 100);
+    expect(a.eventsOf('session-lost')[0]?.reason).toBe('taken');
+  });
+
+  it('stops when a session that was shown as dead renews', async () => {
+    const { time, held, ...person } = await seen();
+    await time.advance(6_000);
+    expect(await person.revoke(false)).toEqual({ kind: 'revived' });
+    await time.advance(6_000);
+    expect(held?.valid).toBe(true);
+  });
+
+  it('does nothing to a session that was made again, or is none', async () => {
+    const { world, name, ...person } = await seen();
+    const metadata = { name, labels: { [ROLE_LABEL]: 'session' } };
+    world.store.editByHand(name, { labels: { [ROLE_LABEL]: null } });
+    expect(await person.revoke(true)).toEqual({ kind: 'gone' });
+    expect(peek(world, name).spec?.holderIdentity).toBe('a');
+    world.store.removeByHand(name);
+    expect(await person.revoke(true)).toEqual({ kind: 'gone' });
+    world.store.create({ metadata, spec: { holderIdentity: 'somebody' } });
+    expect(await person.revoke(true)).toEqual({ kind: 'gone' });
+    expect(peek(world, name).spec?.holderIdentity).toBe('somebody');
+  });
+
+  it('counts a lost answer as done when the session is blank', async () => {
+    const { world, ...person } = await seen();
+    world.injectOnce(on('op', 'replace'), { kind: 'lose-answer', after: 50 });
+    expect(await person.revoke(true)).toMatchObject({ kind: 'revoked' });
+  });
+});

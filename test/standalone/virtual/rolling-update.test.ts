@@ -1,0 +1,74 @@
+import { describe, expect, it } from 'vitest';
+import { notesOf } from '../unit/notes-of.ts';
+import { alone, candidate, contested, type Candidate, leaseOf } from './world/candidates.ts';
+import { World } from './world/world.ts';
+import { firstAbort } from '../../../src/util/abort.ts';
+
+const START_MS = 5_000;
+
+function leaderOf(world: World): string | undefined {
+  return leaseOf(world).spec?.holderIdentity?.replace(/_.*/, '');
+}
+
+/** One that stands from now on. */
+function standing(world: World, name: string): Candidate {
+  const one = candidate(world, name);
+  void one.lead().catch(() => undefined);
+  return one;
+}
+
+function by(order: readonly string[]) {
+  return (a: Candidate, b: Candidate): number =>
+    order.indexOf(a.process.name) - order.indexOf(b.process.name);
+}
+
+describe('a rolling update', () => {
+  it.each([
+    ['the leader first', ['a', 'b', 'c']],
+    ['the leader second', ['b', 'a', 'c']],
+    ['the leader last', ['b', 'c', 'a']],
+  ])('that ends %s changes the leader once', async (_, order) => {
+    const { world, time } = new World();
+    // The new ones hear of everything later than the old ones, as their machine is busy with them.
+    let latency = 1;
+    world.latency = () => (latency = latency === 1 ? 4 : 1);
+    const old = [standing(world, 'a')];
+    await time.advance(100);
+    old.push(standing(world, 'b'), standing(world, 'c'));
+    await time.advance(60_000);
+    expect(leaderOf(world)).toBe('a');
+    for (const { process } of old.toSorted(by(order))) {
+      standing(world, `instead-of-${process.name}`);
+      await time.advance(START_MS);
+      await time.settled(process.close());
+      await time.advance(START_MS);
+    }
+    expect(leaderOf(world)).toMatch(/^instead-of-/);
+    expect(leaseOf(world).spec?.leaseTransitions).toBe(1);
+  });
+});
+
+describe('a leader that ends', () => {
+  it('is followed within a moment although all others have stood for as long', async () => {
+    const { world, time, a, waiting } = await contested(60_000);
+    const endedAt = time.now;
+    const closing = a.process.close();
+    await time.settled(waiting);
+    expect(time.now - endedAt).toBeGreaterThanOrEqual(100);
+    expect(time.now - endedAt).toBeLessThan(110);
+    await time.settled(closing);
+    expect(notesOf(leaseOf(world))).toEqual({});
+  });
+
+  it('by the signal of its work says so, too', async () => {
+    const { world, time, process, election } = alone();
+    const stop = new AbortController();
+    const running = election.run(({ signal }) => firstAbort(signal), { signal: stop.signal });
+    await time.advance(60_000);
+    stop.abort();
+    await time.settled(running);
+    const lease = leaseOf(world);
+    expect(notesOf(lease)).toEqual({ 'leasehold.dev/stood': '60' });
+    await time.settled(process.close());
+  });
+});

@@ -1,0 +1,716 @@
+import { describe, expect, it } from 'vitest';
+import type { ScheduledRun } from '../../../src/primitives/schedule/live-run.ts';
+import type { OnceOptions } from '../../../src/primitives/schedule/options.ts';
+import type { Fault } from '../sim/world/network.ts';
+import type { VirtualProcess } from '../sim/world/process.ts';
+import { type Crew, EVERY_MINUTE, UNTIL_FIRST_MS } from './world/crew.ts';
+import { MINUTE, TTL, must, on, rejection, sessionsIn, sleep } from './world/helpers.ts';
+import { hired } from './world/hired.ts';
+import { SupervisedWorld } from './world/supervised.ts';
+import { World } from './world/world.ts';
+import { firstAbort } from '../../../src/util/abort.ts';
+
+const HOURLY: OnceOptions = { cron: '17 * * * *', atMost: '30s' };
+const BUSY: Fault = { kind: 'refuse', status: 429, retryAfter: 60_000 };
+
+describe('a job of several processes', () => {
+  it('is run once at each tick, by one of them', async () => {
+    const { crew } = new World();
+    for (const name of ['a', 'b', 'c']) crew.hire(name);
+    expect(await crew.ticksAfter(UNTIL_FIRST_MS + 4 * MINUTE + 1_000)).toEqual([
+      '00:17:00',
+      '00:18:00',
+      '00:19:00',
+      '00:20:00',
+      '00:21:00',
+    ]);
+    const fences = crew.done.map(({ fence }) => fence);
+    expect([...fences].sort((x, y) => Number(x - y))).toEqual(fences);
+    expect(new Set(fences).size).toBe(5);
+    expect(crew.annotation('last')).toMatchObject({
+      outcome: 'done',
+      tick: '2026-01-01T00:21:00.000Z',
+    });
+    expect(crew.annotation('run')).toBeUndefined();
+  });
+
+  it('costs one GET for each that does not run it, two PUTs for who does, and nothing between', async () => {
+    const { world, time, crew } = new World();
+    for (const name of ['a', 'b', 'c']) crew.hire(name);
+    await time.advance(UNTIL_FIRST_MS + 10_000);
+    const before = world.requests.length;
+    await time.advance(MINUTE - 20_000);
+    expect(world.requestsOn('report', before)).toEqual([]);
+    await time.advance(20_000);
+    const sent = world.requestsOn('report', before).map((request) => request.split(' ')[1]);
+    expect(sent.sort()).toEqual(['get', 'get', 'get', 'replace', 'replace']);
+    // Only who has run one has a session.
+    expect(sessionsIn(world)).toHaveLength(new Set(crew.done.map(({ by }) => by)).size);
+  });
+
+  it('leaves no timer, watch or session behind', async () => {
+    const { world, time, crew } = new World();
+    const processes = ['a', 'b'].map((name) => crew.hire(name));
+    await time.advance(UNTIL_FIRST_MS + MINUTE);
+    for (const process of processes) await time.settled(process.close());
+    await time.settled(Promise.all(crew.lives));
+    expect(world.store.names()).toEqual(['report']);
+    expect(processes.map(({ host }) => host.timers)).toEqual([0, 0]);
+    await expect(processes[0]?.schedules.job('report', EVERY_MINUTE).run(() => 0)).rejects.toThrow(
+      expect.objectContaining({ code: 'CLOSED' }),
+    );
+  });
+
+  it('is run once although their clocks are off, and not before its time by that of the server', async () => {
+    const { crew } = new World();
+    crew.hire('ahead', EVERY_MINUTE, { skew: 45 * MINUTE });
+    crew.hire('right');
+    crew.hire('behind', EVERY_MINUTE, { skew: -45 * MINUTE });
+    expect(await crew.ticksAfter(UNTIL_FIRST_MS + 5 * MINUTE + 1_000)).toEqual([
+      '00:17:00',
+      '00:18:00',
+      '00:19:00',
+      '00:20:00',
+      '00:21:00',
+      '00:22:00',
+    ]);
+    for (const { tick, at } of crew.done) {
+      const due = Date.parse(`2026-01-01T${tick}Z`) - Date.UTC(2026, 0, 1);
+      expect(at - due).toBeGreaterThan(-2_100);
+      expect(at - due).toBeLessThan(2_500);
+    }
+  });
+
+  it('follows the clock of the server where that of the only process is wrong', async () => {
+    for (const skew of [-600, 600]) {
+      const { crew } = new World();
+      crew.hire('only', EVERY_MINUTE, { skew: skew * MINUTE });
+      expect(await crew.ticksAfter(UNTIL_FIRST_MS + 2 * MINUTE + 3_000)).toEqual([
+        '00:17:00',
+        '00:18:00',
+        '00:19:00',
+      ]);
+    }
+  });
+
+  it('is run on time after the clocks of all were set', async () => {
+    for (const set of [-20 * MINUTE, 20 * MINUTE]) {
+      const { time, crew } = new World();
+      const processes = ['a', 'b'].map((name) => crew.hire(name));
+      await time.advance(UNTIL_FIRST_MS + 5_000);
+      for (const { host } of processes) host.skew = set;
+      expect(await crew.ticksAfter(2 * MINUTE)).toEqual(['00:17:00', '00:18:00', '00:19:00']);
+    }
+  });
+
+  it('is run on time after its machine has stood still, clocks and all', async () => {
+    const { world, crew, a } = await hired(1_000, { cron: '30 * * * *', atMost: '30s' });
+    // The clock was set right afterwards.
+    for (const machine of [a.host, ...world.controlPlane.servers]) machine.skew = 5 * MINUTE;
+    expect(await crew.ticksAfter(UNTIL_FIRST_MS + 8 * MINUTE)).toEqual(['00:30:00']);
+  });
+
+  it('costs a request a minute at most while its clock is set again and again', async () => {
+    const { world, time, a } = await hired(1_000, { cron: '0 * * * *', atMost: '30s' });
+    const before = world.requests.length;
+    for (let set = 0; set < 60; set += 1) {
+      a.host.skew = set * 10_000;
+      await time.advance(5_000);
+    }
+    expect(world.requestsOn('report', before).length).toBeLessThanOrEqual(5);
+  });
+
+  it('is run by others after one has died in the midst of a run, and that tick not again', async () => {
+    const { world, time, crew } = new World();
+    const a = crew.hire('a');
+    crew.work = (by) => (by === 'a' ? sleep(world, 20_000) : undefined);
+    await time.advance(UNTIL_FIRST_MS + 1_000);
+    a.crash();
+    crew.hire('b');
+    crew.hire('c');
+    expect(await crew.ticksAfter(2 * MINUTE)).toEqual(['00:17:00', '00:18:00', '00:19:00']);
+    expect(crew.annotation('last')).toMatchObject({ outcome: 'done' });
+  });
+
+  it('is run by others at the next tick if a supervisor has seen the death, however soon that is', async () => {
+    const { world, time } = new SupervisedWorld();
+    const often: OnceOptions = { every: '10s', atMost: '5m' };
+    const ran: string[] = [];
+    const note = (by: string, { tick }: ScheduledRun): void => {
+      ran.push(`${by} ${tick.toISOString().slice(14, 19)}`);
+    };
+    void world.a.schedules.job('report', often).run((run) => {
+      note('a', run);
+      return new Promise(() => undefined);
+    });
+    await time.advance(11_000);
+    void world.b.schedules.job('report', often).run((run) => note('b', run));
+    await time.settled(world.die());
+    await time.advance(20_000);
+    expect(ran).toEqual(['a 16:50', 'b 17:00', 'b 17:10']);
+  });
+
+  it('says that the run of one that has died was lost, while the next one runs', async () => {
+    const { world, time, crew } = new World();
+    const a = crew.hire('a');
+    crew.work = () => sleep(world, 20_000);
+    await time.advance(UNTIL_FIRST_MS + 1_000);
+    a.crash();
+    crew.hire('b');
+    await time.advance(MINUTE);
+    expect(crew.annotation('last')).toMatchObject({ outcome: 'lost', process: 'a' });
+    expect(crew.annotation('run')).toMatchObject({
+      process: 'b',
+      tick: '2026-01-01T00:18:00.000Z',
+    });
+  });
+
+  it('leaves ticks out while a run goes on, and says so', async () => {
+    const { world, crew } = new World();
+    crew.work = () => sleep(world, 2.5 * MINUTE);
+    const long: OnceOptions = { every: '1m', atMost: '10m' };
+    const [a, b] = [crew.hire('a', long), crew.hire('b', long)];
+    expect(await crew.ticksAfter(UNTIL_FIRST_MS + 3 * MINUTE + 1_000)).toEqual([
+      '00:17:00',
+      '00:20:00',
+    ]);
+    const missed = [a, b].flatMap((process) => process.eventsOf('tick-missed'));
+    expect(new Set(missed.map(({ tick }) => tick.slice(11, 19)))).toEqual(
+      new Set(['00:18:00', '00:19:00']),
+    );
+  });
+
+  it('does not begin sooner than atLeast after the last one began', async () => {
+    const { world, time, crew } = new World();
+    const spaced: OnceOptions = { every: '1m', atMost: '30s', atLeast: '50s' };
+    crew.hire('a', spaced);
+    crew.hire('b', spaced);
+    // The first tick is run half a minute late.
+    const stop = world.injectEach(
+      (request) => request.name === 'report' && time.now > 1_000_000 + UNTIL_FIRST_MS - 5,
+      { kind: 'lose-request', after: 1_000 },
+    );
+    await time.advance(UNTIL_FIRST_MS + 30_000);
+    stop();
+    expect(await crew.ticksAfter(MINUTE + 25_000)).toEqual(['00:17:00', '00:18:00']);
+    const [first, second] = crew.done.map(({ at }) => at);
+    expect((second ?? 0) - (first ?? 0)).toBeGreaterThanOrEqual(50_000 - 100);
+  });
+
+  it('does not ask again and again whether it is time, where the clock is wrong', async () => {
+    const { world, time, crew } = new World();
+    const a = crew.hire('a', { every: '1m', atMost: '30s', atLeast: '50s' });
+    a.host.skew = -3_300;
+    // The first tick is run half a minute late.
+    await time.advance(UNTIL_FIRST_MS - 5);
+    const stop = world.injectEach(({ name }) => name === 'report', {
+      kind: 'lose-request',
+      after: 1_000,
+    });
+    await time.advance(30_000);
+    stop();
+    const before = world.requests.length;
+    expect(await crew.ticksAfter(MINUTE + 25_000)).toEqual(['00:17:00', '00:18:00']);
+    expect(world.requestsOn('report', before).length).toBeLessThan(20);
+  });
+});
+
+describe('missed ticks', () => {
+  it('are left out', async () => {
+    const seldom: OnceOptions = { every: '5m', atMost: '30s' };
+    const { time, crew, a } = await hired(UNTIL_FIRST_MS + 3 * MINUTE + 1_000, seldom);
+    await time.settled(a.close());
+    await time.advance(11.5 * MINUTE);
+    const b = crew.hire('b', seldom);
+    expect(await crew.ticksAfter(3 * MINUTE)).toEqual(['00:20:00']);
+    expect(await crew.ticksAfter(MINUTE)).toEqual(['00:20:00', '00:35:00']);
+    expect(b.eventsOf('tick-missed')).toEqual([]);
+  });
+
+  it('are none if somebody comes within a minute, as when all are replaced', async () => {
+    const { time, crew, a } = await hired(UNTIL_FIRST_MS - 1_000, HOURLY);
+    await time.settled(a.close());
+    await time.advance(30_000);
+    crew.hire('b', HOURLY);
+    crew.hire('c', HOURLY);
+    expect(await crew.ticksAfter(1_000)).toEqual(['00:17:00']);
+  });
+
+  it('are caught up by the last of them, if that is wanted', async () => {
+    const last: OnceOptions = { ...EVERY_MINUTE, catchUp: 'last' };
+    const { time, crew, a } = await hired(UNTIL_FIRST_MS + 1_000, last);
+    await time.settled(a.close());
+    await time.advance(10 * MINUTE);
+    crew.hire('b', last);
+    crew.hire('c', last);
+    expect(await crew.ticksAfter(5_000)).toEqual(['00:17:00', '00:27:00']);
+  });
+
+  it('of a run that takes long are run when it is over', async () => {
+    const { world, crew } = new World();
+    crew.work = async () => {
+      if (crew.done.length === 1) await sleep(world, 2.5 * MINUTE);
+    };
+    const last: OnceOptions = { every: '1m', atMost: '10m', catchUp: 'last' };
+    crew.hire('a', last);
+    crew.hire('b', last);
+    expect(await crew.ticksAfter(UNTIL_FIRST_MS + 2.5 * MINUTE + 1_000)).toEqual([
+      '00:17:00',
+      '00:19:00',
+    ]);
+  });
+
+  it('of a schedule that is new are none', async () => {
+    const { crew } = await hired(UNTIL_FIRST_MS - 1_000, { ...EVERY_MINUTE, catchUp: 'last' });
+    expect(crew.ticks).toEqual([]);
+  });
+
+  it('are those at which nobody could reach the API server for a minute', async () => {
+    const { world, crew, a } = await hired(UNTIL_FIRST_MS - 1_000, HOURLY);
+    await world.outage(a, 2 * MINUTE);
+    expect(await crew.ticksAfter(MINUTE)).toEqual([]);
+    expect(a.eventsOf('tick-missed')).toMatchObject([{ reason: 'late' }]);
+  });
+});
+
+describe('an outage between the look at a tick and its begin', () => {
+  it.each(['lose-request', 'lose-answer'] as const)(
+    'that costs the session does not cost the tick: %s',
+    async (kind) => {
+      const { world, time, crew, a } = await hired(UNTIL_FIRST_MS + MINUTE - 1_000);
+      expect(sessionsIn(world)).toHaveLength(1);
+      world.injectOnce(on('a', 'replace', 'report'), { kind, after: 30 }, () =>
+        time.schedule(1, () => (a.host.cut = true)),
+      );
+      await time.advance(TTL + 5_000);
+      a.host.cut = false;
+      expect(await crew.ticksAfter(20_000)).toEqual(['00:17:00', '00:18:00']);
+      expect(a.eventsOf('run-failed')).toEqual([]);
+    },
+  );
+
+  it('of more than a minute makes it a missed one', async () => {
+    const { world, time, crew } = new World();
+    const a = crew.hire('a', HOURLY);
+    const stop = world.injectEach(on('a', 'replace', 'report'), { kind: 'refuse', status: 429 });
+    await time.advance(UNTIL_FIRST_MS + 2 * MINUTE);
+    stop();
+    expect(await crew.ticksAfter(MINUTE)).toEqual([]);
+    expect(a.eventsOf('tick-missed')).toMatchObject([{ reason: 'late' }]);
+  });
+});
+
+describe('a process that stood still while others ran the job', () => {
+  it('does not say that ticks were missed', async () => {
+    const { world, time, crew } = new World();
+    const a = crew.hire('a', HOURLY);
+    crew.hire('b', HOURLY);
+    await time.advance(1_000);
+    await world.standstill(a, UNTIL_FIRST_MS + 2 * MINUTE);
+    await time.advance(5_000);
+    expect(crew.done.map(({ by }) => by)).toEqual(['b']);
+    expect(a.eventsOf('tick-missed')).toEqual([]);
+  });
+});
+
+describe('work', () => {
+  it.each([
+    ['a long text', `no paper ${'!'.repeat(2_000)}`, `no paper ${'!'.repeat(503)}`],
+    ['nothing', undefined, 'undefined'],
+    ['a text', 'no paper', 'no paper'],
+    ['a frozen object', Object.freeze({ no: 'paper' }), '[object Object]'],
+    ['an object without a text', Object.create(null), 'cannot be told'],
+    ['a symbol', Symbol('paper'), 'Symbol(paper)'],
+    [
+      'an error whose message cannot be read',
+      Object.defineProperty(new Error(), 'message', {
+        get: () => {
+          throw new Error('no paper');
+        },
+      }),
+      'cannot be told',
+    ],
+    ['an error whose message is no text', Object.assign(new Error(), { message: 7 }), '7'],
+  ])('that throws %s has failed, and the next tick comes', async (_, thrown, message) => {
+    const { crew } = new World();
+    crew.work = () => {
+      throw thrown;
+    };
+    const a = crew.hire('a');
+    expect(await crew.ticksAfter(UNTIL_FIRST_MS + MINUTE + 1_000)).toEqual([
+      '00:17:00',
+      '00:18:00',
+    ]);
+    expect(crew.annotation('run')).toBeUndefined();
+    expect(crew.annotation('last')).toMatchObject({
+      outcome: 'failed',
+      message: expect.stringContaining(message) as string,
+    });
+    expect(String(crew.annotation('last')?.message).length).toBeLessThanOrEqual(512);
+    expect(a.eventsOf('run-failed')).toHaveLength(2);
+  });
+
+  it('is told to stop after atMost, and recorded as timed out when it does', async () => {
+    const { time, crew } = new World();
+    crew.work = async (_, run) => {
+      await firstAbort(run.signal);
+      expect(run.signal.reason).toMatchObject({ code: 'TIMEOUT' });
+      expect(run.valid).toBe(false);
+    };
+    crew.hire('a');
+    await time.advance(UNTIL_FIRST_MS + 29_000);
+    expect(crew.annotation('run')).toMatchObject({ process: 'a' });
+    await time.advance(2_000);
+    expect(crew.annotation('run')).toBeUndefined();
+    expect(crew.annotation('last')).toMatchObject({ outcome: 'timed-out' });
+  });
+
+  it('that does not stop then is left to itself', async () => {
+    const { crew } = new World();
+    crew.work = () => new Promise(() => undefined);
+    crew.hire('a');
+    expect(await crew.ticksAfter(UNTIL_FIRST_MS + MINUTE + 1_000)).toEqual([
+      '00:17:00',
+      '00:18:00',
+    ]);
+    expect(crew.annotation('last')).toMatchObject({ outcome: 'timed-out' });
+  });
+
+  it('is told when the client is closed, and its end is written down before', async () => {
+    const { world, time, crew } = new World();
+    crew.work = async (_, run) => {
+      await firstAbort(run.signal);
+      expect(run.signal.reason).toMatchObject({ code: 'CLOSED' });
+    };
+    const a = crew.hire('a');
+    await time.advance(UNTIL_FIRST_MS + 1_000);
+    await time.settled(a.close());
+    await time.settled(Promise.all(crew.lives));
+    expect(crew.annotation('last')).toMatchObject({ outcome: 'stopped' });
+    expect(sessionsIn(world)).toEqual([]);
+  });
+
+  it('does not keep a client from closing for as long as a busy server wants to be left alone', async () => {
+    const { world, time, crew } = new World();
+    crew.work = () => world.injectOnce(on('a', 'replace', 'report'), BUSY);
+    const a = crew.hire('a');
+    await time.advance(UNTIL_FIRST_MS + 1_000);
+    await time.settled(a.close(), 16_000);
+    expect(a.eventsOf('run-ended')).toMatchObject([{ outcome: 'done', confirmed: false }]);
+  });
+
+  it('may close its own client, also in answer to its signal', async () => {
+    const { time, crew } = new World();
+    const a: VirtualProcess = crew.hire('a');
+    const ended: string[] = [];
+    crew.work = async (by, { signal }) => {
+      await new Promise<void>((resolve) =>
+        signal.addEventListener('abort', () => void a.close().then(resolve)),
+      );
+      ended.push(by);
+    };
+    await time.advance(UNTIL_FIRST_MS + 1_000);
+    await time.settled(a.close(), 5_000);
+    await time.settled(Promise.all(crew.lives), 5_000);
+    expect(ended).toEqual(['a']);
+    expect(crew.annotation('last')).toMatchObject({ outcome: 'stopped' });
+  });
+
+  it('that closes another client is still waited for by its own', async () => {
+    const { world, time, crew } = new World();
+    const other = world.process('other');
+    const a = crew.hire('a');
+    crew.work = async () => {
+      await other.close();
+      await sleep(world, 10_000);
+    };
+    await time.advance(UNTIL_FIRST_MS + 5_000);
+    expect(crew.annotation('run')).toMatchObject({ process: 'a' });
+    await time.settled(a.close());
+    expect(crew.ticks).toEqual(['00:17:00']);
+  });
+
+  it('closes its own client at once', async () => {
+    const { world, time, crew } = new World();
+    const a: VirtualProcess = crew.hire('a');
+    crew.work = () => a.close();
+    await time.advance(UNTIL_FIRST_MS + 1_000);
+    await time.settled(Promise.all(crew.lives), 5_000);
+    expect(crew.annotation('last')).toMatchObject({ outcome: 'stopped' });
+    expect(world.store.names()).toEqual(['report']);
+  });
+
+  it('of a process that stood still is not relied on any more, and another runs the next tick', async () => {
+    const { time, crew } = new World();
+    const runs: ScheduledRun[] = [];
+    crew.work = async (by, run) => {
+      if (by !== 'a') return;
+      runs.push(run);
+      await firstAbort(run.signal);
+    };
+    const a = crew.hire('a', { every: '1m', atMost: '20m' });
+    await time.advance(UNTIL_FIRST_MS + 1_000);
+    crew.hire('b');
+    expect(runs[0]?.valid).toBe(true);
+    a.host.pause();
+    await time.advance(2 * MINUTE);
+    expect(crew.done.filter(({ by }) => by === 'b').length).toBeGreaterThan(0);
+    expect(a.host.peek(() => runs[0]?.valid)).toBe(false);
+    a.host.resume();
+    await time.advance(5_000);
+    expect(runs[0]?.signal.reason).toMatchObject({ code: 'LOST' });
+    const [first, second] = crew.done.map(({ fence }) => fence);
+    expect(second).toBeGreaterThan(first ?? 0n);
+  });
+});
+
+describe('a request whose answer is lost', () => {
+  const faults: [string, Fault][] = [
+    ['never arrived', { kind: 'lose-request', after: 1_000 }],
+    ['was done', { kind: 'lose-answer', after: 1_000 }],
+    ['is done while it is sent again', { kind: 'late', after: 1_000, lands: 1_030 }],
+    ['is done long after', { kind: 'late', after: 1_000, lands: 20_000 }],
+    ['failed', { kind: 'fail', status: 503, done: false }],
+    ['failed after it was done', { kind: 'fail', status: 504, done: true }],
+  ];
+
+  it.each(faults)('lets the run begin once: it %s', async (_, fault) => {
+    const { world, crew } = new World();
+    crew.hire('a');
+    world.injectOnce(on('a', 'replace', 'report'), fault);
+    expect(await crew.ticksAfter(UNTIL_FIRST_MS + 50_000)).toEqual(['00:17:00']);
+    expect(crew.annotation('last')).toMatchObject({ outcome: 'done' });
+    expect(crew.annotation('run')).toBeUndefined();
+  });
+
+  it.each([
+    ['never arrived', { kind: 'lose-request', after: 5_000 }],
+    ['was done', { kind: 'lose-answer', after: 5_000 }],
+    ['was to be sent later', { kind: 'refuse', status: 429, retryAfter: 5_000 }],
+  ] as const)('leaves a short run all of its time: it %s', async (_, fault) => {
+    const { world, time, crew } = new World();
+    const wasValid: boolean[] = [];
+    crew.work = async (_by, run) => {
+      await sleep(world, 2_900);
+      wasValid.push(run.valid);
+    };
+    crew.hire('a', { every: '1m', atMost: '3s' });
+    world.injectOnce(on('a', 'replace', 'report'), fault);
+    await time.advance(UNTIL_FIRST_MS + 50_000);
+    expect(wasValid).toEqual([true]);
+    expect(crew.annotation('last')).toMatchObject({ outcome: 'done' });
+  });
+
+  it('lets no run begin that others have seen for as long as it may last', async () => {
+    const { world, time, crew } = new World();
+    const attempts: unknown[] = [];
+    crew.work = () => attempts.push(crew.annotation('run')?.attempt);
+    crew.hire('a', { every: '1m', atMost: '3s' });
+    world.injectOnce(on('a', 'replace', 'report'), { kind: 'lose-answer', after: 5_000 });
+    await time.advance(UNTIL_FIRST_MS + 4_000);
+    const seen = crew.annotation('run')?.attempt;
+    await time.advance(5_000);
+    expect(attempts).toHaveLength(1);
+    expect(attempts).not.toContain(seen);
+  });
+
+  it.each(faults)('lets its end be written down: it %s', async (_, fault) => {
+    const { world, time, crew } = new World();
+    crew.work = () => {
+      world.injectOnce(on('a', 'replace', 'report'), fault);
+    };
+    const a = crew.hire('a');
+    expect(await crew.ticksAfter(UNTIL_FIRST_MS + 50_000)).toEqual(['00:17:00']);
+    expect(crew.annotation('last')).toMatchObject({ outcome: 'done' });
+    expect(crew.annotation('run')).toBeUndefined();
+    await time.settled(a.close());
+    expect(sessionsIn(world)).toEqual([]);
+  });
+
+  it.each([
+    ['is done long after', { kind: 'late', after: 1_000, lands: 5_000 }],
+    ['was done', { kind: 'lose-answer', after: 1_000 }],
+  ] as const)('takes a run back that was given up in doubt: it %s', async (_, fault) => {
+    const { world, time, crew, a } = new World();
+    const stopping = new AbortController();
+    const job = a.schedules.job('report', EVERY_MINUTE);
+    const life = job.run((run) => crew.note('a', run), { signal: stopping.signal });
+    await time.advance(UNTIL_FIRST_MS - 1_000);
+    world.injectOnce(on('a', 'replace', 'report'), fault, () => stopping.abort());
+    await time.settled(life);
+    crew.hire('b');
+    await time.advance(MINUTE);
+    // Nobody has run it: it is for those who come.
+    expect(crew.done.map(({ by, tick }) => `${by} ${tick}`)).toEqual(['b 00:17:00', 'b 00:18:00']);
+    await time.settled(a.close());
+    expect(a.host.timers).toBe(0);
+    expect(sessionsIn(world).filter((name) => name.startsWith('a-'))).toEqual([]);
+  });
+
+  it('does not keep a client from closing for as long as a busy server wants to be left alone', async () => {
+    const { world, time, crew, a } = await hired(UNTIL_FIRST_MS - 1_000);
+    world.injectOnce(on('a', 'replace', 'report'), { kind: 'lose-answer', after: 1_500 });
+    await time.advance(2_000);
+    world.injectOnce(on('a', 'replace', 'report'), BUSY);
+    await time.settled(a.close(), 17_000);
+    crew.hire('b');
+    await time.advance(MINUTE);
+    expect(crew.done.map(({ by, tick }) => `${by} ${tick}`)).toEqual(['b 00:18:00']);
+  });
+});
+
+describe('a schedule', () => {
+  it('keeps what others have put on its Lease', async () => {
+    const { world, crew } = new World();
+    crew.work = () => {
+      const lease = must(world.store.peek('report'));
+      const labels = { ...lease.metadata.labels, team: 'billing' };
+      world.store.replace({ ...lease, metadata: { ...lease.metadata, labels } });
+    };
+    crew.hire('a');
+    expect(await crew.ticksAfter(UNTIL_FIRST_MS + MINUTE + 1_000)).toHaveLength(2);
+    expect(world.store.peek('report')?.metadata.labels).toMatchObject({ team: 'billing' });
+    expect(crew.annotation('run')).toBeUndefined();
+  });
+
+  it('that somebody deletes is made again', async () => {
+    const { world, crew } = new World();
+    crew.work = () => {
+      if (crew.done.length === 1) world.store.removeByHand('report');
+    };
+    crew.hire('a');
+    expect(await crew.ticksAfter(UNTIL_FIRST_MS + 2 * MINUTE + 1_000)).toHaveLength(3);
+  });
+
+  it('is not kept from running by a run that somebody has brought back', async () => {
+    const { world, time, crew } = new World();
+    let brought = {};
+    crew.work = () => {
+      if (crew.done.length === 1) brought = { ...world.store.peek('report')?.metadata.annotations };
+    };
+    const a = crew.hire('a');
+    crew.hire('b');
+    await time.advance(UNTIL_FIRST_MS + 1_000);
+    const lease = must(world.store.peek('report'));
+    world.store.replace({ ...lease, metadata: { ...lease.metadata, annotations: brought } });
+    await time.advance(3 * MINUTE);
+    expect(crew.ticks.length).toBeGreaterThanOrEqual(2);
+    expect(a.alive).toBe(true);
+  });
+
+  it('is run on when its record names a run of a living process that does not do it any more', async () => {
+    const { world, time, crew, a } = new World();
+    const stopping = new AbortController();
+    let brought = {};
+    const life = a.schedules.job('report', EVERY_MINUTE).run(
+      () => {
+        brought = { ...world.store.peek('report')?.metadata.annotations };
+        stopping.abort();
+      },
+      { signal: stopping.signal },
+    );
+    await time.settled(life);
+    const lease = must(world.store.peek('report'));
+    world.store.replace({ ...lease, metadata: { ...lease.metadata, annotations: brought } });
+    crew.hire('b');
+    expect(await crew.ticksAfter(3 * MINUTE + 1_000)).toEqual(['00:19:00', '00:20:00']);
+    await time.settled(a.close());
+  });
+
+  it.each([
+    ['a lock', { 'leasehold.dev/role': 'lock' }, {}, 'FOREIGN_LEASE'],
+    ['another state', { 'leasehold.dev/role': 'state' }, {}, 'FOREIGN_LEASE'],
+    [
+      'one that cannot be read',
+      { 'leasehold.dev/role': 'state' },
+      { 'schedule.leasehold.dev/plan': '{}', 'schedule.leasehold.dev/last': 'never' },
+      'UNREADABLE_RECORD',
+    ],
+  ])('is left alone when it is %s', async (_, labels, annotations, code) => {
+    const { world, time } = new World();
+    world.store.create({ metadata: { name: 'report', labels, annotations }, spec: {} });
+    const job = world.process('a').schedules.job('report', EVERY_MINUTE);
+    const error = await time.settled(rejection(job.run(() => undefined)));
+    expect(error).toMatchObject({ code });
+    expect(world.requestsOn('report')).toEqual(['a get']);
+  });
+
+  it('of a newer version is left to those who know it', async () => {
+    const { world, crew } = new World();
+    const labels = { 'leasehold.dev/role': 'state' };
+    const annotations = { 'schedule.leasehold.dev/plan': '{"v":2}' };
+    world.store.create({ metadata: { name: 'report', labels, annotations }, spec: {} });
+    crew.hire('a');
+    expect(await crew.ticksAfter(2 * MINUTE)).toEqual([]);
+  });
+});
+
+describe('a program that is started on time', () => {
+  const start = (crew: Crew, name: string) => {
+    const job = crew.world.process(name).schedules.job('report', EVERY_MINUTE);
+    return job.tryRun((run) => {
+      crew.note(name, run);
+      return name;
+    });
+  };
+
+  it('runs the tick that was due last, if nobody has', async () => {
+    const { time, crew } = new World();
+    const results = await time.settled(
+      Promise.all(['a', 'b', 'c'].map((name) => start(crew, name))),
+    );
+    expect(results.filter((result) => result !== undefined)).toEqual([
+      { tick: new Date('2026-01-01T00:16:00Z'), value: crew.done[0]?.by },
+    ]);
+    expect(crew.ticks).toEqual(['00:16:00']);
+    await time.advance(MINUTE);
+    expect(await time.settled(start(crew, 'd'))).toMatchObject({ value: 'd' });
+  });
+
+  it('fails as its work does', async () => {
+    const { time, a } = new World();
+    const job = a.schedules.job('report', EVERY_MINUTE);
+    const broken = new Error('no paper');
+    const failing = job.tryRun(() => {
+      throw broken;
+    });
+    expect(await time.settled(rejection(failing))).toBe(broken);
+    const again = job.tryRun(() => 'not run');
+    expect(await time.settled(again)).toBeUndefined();
+  });
+
+  it('fails when its work takes too long', async () => {
+    const { time, a } = new World();
+    const job = a.schedules.job('report', EVERY_MINUTE);
+    const running = job.tryRun(() => new Promise(() => undefined));
+    expect(await time.settled(rejection(running))).toMatchObject({ code: 'TIMEOUT' });
+  });
+
+  it('runs the tick that was due by the clock of the server where the own one is wrong', async () => {
+    for (const skew of [-30, 30]) {
+      const { world, time, crew } = new World();
+      await time.settled(start(crew, 'before'));
+      await time.advance(2 * MINUTE);
+      const job = world
+        .process('off', { skew: skew * MINUTE })
+        .schedules.job('report', EVERY_MINUTE);
+      const result = await time.settled(job.tryRun(() => 'done'));
+      expect(result?.tick).toEqual(new Date('2026-01-01T00:18:00Z'));
+    }
+  });
+
+  it('gives up when it is told to', async () => {
+    const { time, a } = new World();
+    a.host.cut = true;
+    const stopping = new AbortController();
+    const job = a.schedules.job('report', EVERY_MINUTE);
+    const waiting = rejection(job.tryRun(() => undefined, { signal: stopping.signal }));
+    await time.advance(30_000);
+    stopping.abort();
+    expect(await time.settled(waiting, 1_000)).toMatchObject({ code: 'ABORTED' });
+    const closing = rejection(job.tryRun(() => undefined));
+    await time.advance(1_000);
+    await time.settled(a.close());
+    expect(await time.settled(closing, 1_000)).toMatchObject({ code: 'CLOSED' });
+  });
+});

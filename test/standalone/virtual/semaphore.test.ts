@@ -1,0 +1,229 @@
+import { describe, expect, it } from 'vitest';
+import type { Semaphore } from '../../../src/primitives/lock/semaphore.ts';
+import { TestCluster } from '../../../src/testing/index.ts';
+import type { VirtualProcess } from '../sim/world/process.ts';
+import { FORBIDDEN, TTL, on, rejection, sessionOf } from './world/helpers.ts';
+import { World } from './world/world.ts';
+
+const gpu = (process: VirtualProcess, permits = 3): Semaphore =>
+  process.locks.semaphore('gpu', permits);
+
+describe('a semaphore', () => {
+  it('is held by so many, each for two writes', async () => {
+    const { world, time, d } = new World();
+    const processes = ['a', 'b', 'c'].map((name) => world.process(name));
+    const held = [];
+    for (const process of processes) held.push(await time.settled(gpu(process).acquire()));
+    expect(await time.settled(gpu(d).tryAcquire())).toBeUndefined();
+    expect(held.map(({ valid }) => valid)).toEqual([true, true, true]);
+    const waiting = gpu(d).acquire();
+    await time.advance(1_000);
+    await time.settled(held[1]?.release() ?? Promise.resolve());
+    const next = await time.settled(waiting, 50);
+    for (const one of [next, ...held]) await time.settled(one.release());
+    expect(world.store.peek('gpu')).toBeUndefined();
+  });
+
+  it('loses no hold by another one that gets no watch, of which a process has a hundred', async () => {
+    const { time, store, a } = new World();
+    for (let lock = 0; lock < 99; lock += 1) await time.settled(a.acquire(`lock-${String(lock)}`));
+    const first = await time.settled(gpu(a).acquire());
+    await time.advance(5_000);
+    const second = await time.settled(gpu(a).acquire());
+    await time.advance(20_000);
+    store.removeByHand('gpu');
+    await time.advance(1_000);
+    expect([first.valid, second.valid]).toEqual([false, false]);
+  });
+
+  it('does not let those who want few pass whoever wants many', async () => {
+    const { time, a, b, c } = new World();
+    const first = await time.settled(gpu(a).acquire({ permits: 2 }));
+    const many = gpu(b).acquire({ permits: 3 });
+    await time.advance(100);
+    let isFew = false;
+    const few = gpu(c).acquire();
+    void few.then(() => (isFew = true));
+    await time.advance(5_000);
+    expect(isFew).toBe(false);
+    await time.settled(first.release());
+    const all = await time.settled(many, 50);
+    await time.advance(1_000);
+    expect(isFew).toBe(false);
+    await time.settled(all.release());
+    await time.settled(few, 50);
+  });
+
+  it('does not let who has held it for a while pass those who came since', async () => {
+    const { world, time, a, b, c } = new World();
+    const two = await time.settled(gpu(a).acquire({ permits: 2 }));
+    const one = await time.settled(gpu(b).acquire());
+    const many = gpu(c).acquire({ permits: 3 });
+    await time.advance(100);
+    // Its last look at the record was before the one that waits.
+    const few = gpu(a).acquire();
+    await time.advance(100);
+    expect(world.queue('gpu')).toHaveLength(2);
+    await time.settled(two.release());
+    await time.advance(100);
+    expect(world.holders('gpu')).toHaveLength(1);
+    await time.settled(one.release());
+    await world.passOn(many, 50);
+    await time.settled(few, 50);
+  });
+
+  it('is taken several times by one process, and given back by all of it', async () => {
+    const { world, time, a } = new World();
+    const held = await time.settled(Promise.all([1, 2, 3].map(() => gpu(a).acquire())));
+    expect(world.holders('gpu')).toHaveLength(3);
+    const more = [1, 2, 3].map(() => gpu(a).acquire());
+    await time.advance(1_000);
+    expect(world.queue('gpu')).toHaveLength(1);
+    for (const one of held) await time.settled(one.release());
+    for (const one of await time.settled(Promise.all(more))) await time.settled(one.release());
+    await world.closeAll(a);
+  });
+
+  it('is never taken to those who try at the same moment, as long as there are permits for all', async () => {
+    const { world, time } = new World();
+    const processes = Array.from({ length: 12 }, (_, index) => world.process(`p${String(index)}`));
+    const tries = processes.flatMap((process) => [
+      gpu(process, 24).tryAcquire(),
+      gpu(process, 24).tryAcquire(),
+    ]);
+    const held = await time.settled(Promise.all(tries), TTL);
+    expect(held.filter((one) => one?.valid)).toHaveLength(24);
+    expect(await time.settled(gpu(world.process('late'), 24).tryAcquire())).toBeUndefined();
+    for (const one of held) await time.settled(one?.release() ?? Promise.resolve(), TTL);
+    expect(world.store.peek('gpu')).toBeUndefined();
+  });
+
+  it('is not taken because others of the process are on their way in', async () => {
+    const { time, a } = new World();
+    const acquiring = [gpu(a).acquire(), gpu(a).acquire()];
+    const tried = await time.settled(gpu(a).tryAcquire());
+    expect(tried?.valid).toBe(true);
+    await time.settled(Promise.all(acquiring));
+    // Of those who wait, nobody is passed.
+    const waiting = gpu(a).acquire({ permits: 2 });
+    await time.advance(100);
+    await time.settled(tried?.release() ?? Promise.resolve());
+    expect(await time.settled(gpu(a).tryAcquire())).toBeUndefined();
+    for (const one of acquiring) await time.settled((await one).release());
+    await time.settled(waiting);
+  });
+
+  it('asks once after a process that holds them all', async () => {
+    const { world, time, a, b } = new World();
+    await time.settled(Promise.all([1, 2, 3].map(() => gpu(a).acquire())));
+    expect(await time.settled(gpu(b).tryAcquire())).toBeUndefined();
+    expect(world.requestsOn(sessionOf(world, 'a').metadata.name)).toEqual(['a create', 'b get']);
+  });
+
+  it('tells a refusal of what it tries, and not that there are no permits', async () => {
+    const { world, time, a, b } = new World();
+    await time.settled(gpu(a).acquire());
+    world.injectEach(on('b', 'replace', 'gpu'), FORBIDDEN);
+    expect(await rejection(time.settled(gpu(b).tryAcquire()))).toMatchObject({ code: 'FORBIDDEN' });
+  });
+
+  it('recovers the permits of the dead while others come and go', async () => {
+    const { world, time } = new World();
+    const [dead, b, c] = [world.process('dead'), world.process('b'), world.process('c')];
+    await time.settled(gpu(dead).acquire({ permits: 2 }));
+    dead.crash();
+    const until = time.now + 3 * TTL;
+    const busy = [b, c].map(async (process) => {
+      while (time.now < until) {
+        const held = await gpu(process).acquire();
+        await new Promise<void>((resolve) => time.schedule(200, resolve));
+        await held.release();
+      }
+    });
+    await time.settled(Promise.all(busy), 4 * TTL);
+    expect(world.holders('gpu')).toEqual([]);
+  });
+
+  it('is closed inside of its own run, and with a try on its way, and leaves nothing behind', async () => {
+    const { world, time, a, b } = new World();
+    await time.settled(
+      gpu(a).run(() => a.close()),
+      TTL,
+    );
+    const held = await time.settled(gpu(b).acquire());
+    world.injectOnce(on('b', 'replace', 'gpu'), { kind: 'slow', there: 100, back: 500 });
+    const trying = gpu(b).tryAcquire();
+    await time.advance(400);
+    await time.settled(b.close(), TTL);
+    expect(held.valid).toBe(false);
+    expect((await time.settled(trying.catch(() => undefined)))?.valid ?? false).toBe(false);
+    expect(world.store.names()).toEqual([]);
+  });
+
+  it('is not watched any more when nobody has used it for a while', async () => {
+    const { world, time, a } = new World();
+    const held = await time.settled(gpu(a).acquire());
+    await time.advance(2_000);
+    await time.settled(held.release());
+    await time.advance(6_000);
+    const before = world.requests.length;
+    await world.passOn(gpu(a).acquire());
+    // Nothing was known of it: its CREATE came first.
+    expect(world.requestsOn('gpu', before)).toEqual(['a create', 'a remove']);
+    await time.settled(a.close());
+    expect(a.host.timers).toBe(0);
+  });
+
+  it('tells two programs that they do not agree, and waits for one that is gone', async () => {
+    const { world, time, a, b } = new World();
+    await time.settled(gpu(a).acquire());
+    const refused = { code: 'PERMITS_DISAGREE' };
+    expect(await rejection(time.settled(gpu(b, 5).acquire()))).toMatchObject(refused);
+    expect(await rejection(time.settled(gpu(b, 5).tryAcquire()))).toMatchObject(refused);
+    expect(await rejection(time.settled(b.lock('gpu').acquire()))).toMatchObject(refused);
+    expect(world.queue('gpu')).toEqual([]);
+    a.crash();
+    await time.advance(TTL + 1_000);
+    const held = await time.settled(gpu(b, 5).acquire(), 2 * TTL);
+    expect(held.valid).toBe(true);
+  });
+
+  it('has as many permits as the record says where that was changed', async () => {
+    const { world, time, a, b, c } = new World();
+    const first = await time.settled(gpu(a).acquire({ permits: 3 }));
+    const second = gpu(b).acquire({ permits: 2 });
+    await time.advance(1_000);
+    const permits = (text: string | null): void => {
+      world.store.editByHand('gpu', { annotations: { 'leasehold.dev/permits': text } });
+    };
+    permits('limit=5 stated=3');
+    const held = await time.settled(second, 1_000);
+    permits('limit=1 stated=3');
+    await time.settled(first.release());
+    expect(await time.settled(gpu(c).tryAcquire())).toBeUndefined();
+    expect(held.valid).toBe(true);
+    await time.settled(held.release());
+    // What was said of it stays, with nobody in it.
+    expect(world.holders('gpu')).toEqual([]);
+    expect(world.store.peek('gpu')).toBeDefined();
+    await world.passOn(gpu(c).acquire(), 1_000);
+    permits('limit=0 stated=3');
+    expect(await time.settled(gpu(c).tryAcquire())).toBeUndefined();
+  });
+
+  it('refuses what it cannot have', async () => {
+    const { world, a } = new World();
+    for (const permits of [0, -1, 1.5, 4, Number.NaN]) {
+      await expect(gpu(a).acquire({ permits })).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
+    }
+    expect(world.requests).toEqual([]);
+  });
+
+  it('has a number of permits', async () => {
+    await using cluster = new TestCluster();
+    const { leasehold } = cluster.process('a');
+    for (const permits of [0, 1.5, 1_000_001]) {
+      expect(() => leasehold.semaphore('gpu', { permits })).toThrow(/from 1 to 1,000,000 permits/);
+    }
+  });
+});

@@ -1,0 +1,276 @@
+import { describe, expect, it } from 'vitest';
+import { firstAbort } from '../../../src/util/abort.ts';
+import type { VirtualProcess } from '../sim/world/process.ts';
+import { FAILS, endOf, on, sleep } from './world/helpers.ts';
+import { locked } from './world/locked.ts';
+import { World } from './world/world.ts';
+
+/** Work that takes `winding` milliseconds to stop once it is told. */
+function stubborn(world: World, winding: number) {
+  return async ({ signal }: { signal: AbortSignal }): Promise<number> => {
+    await firstAbort(signal);
+    await sleep(world, winding);
+    return world.time.now;
+  };
+}
+
+type Work = (told: { readonly signal: AbortSignal }) => Promise<void>;
+type Run = (process: VirtualProcess, work: Work) => Promise<unknown>;
+
+const WORKS: Record<string, Run> = {
+  'a lock': (process, work) => process.lock(`x-${process.name}`).run(work),
+  'a read': (process, work) => process.lock('x', { mode: 'shared' }).run(work),
+  'a semaphore': (process, work) => process.locks.semaphore('x', 2).run(work),
+  'several locks': (process, work) => process.locks.lockAll([`x-${process.name}`]).run(work),
+  'an election': (process, work) => process.election(`e-${process.name}`).run(work),
+  shards: (process, work) => process.shards.shards(process.name, { count: 1 }).run(work),
+  'a job': (process, work) =>
+    process.schedules.job(`job-${process.name}`, { every: '1m', atMost: '30s' }).run(work),
+};
+
+describe('closing a client', () => {
+  it('ends, with few requests, although the API server answers reads and fails all writes', async () => {
+    const { world, time, a } = await locked();
+    world.injectEach(({ verb }) => verb !== 'get' && verb !== 'watch', FAILS);
+    const before = world.requests.length;
+    await time.settled(a.close(), 60_000);
+    expect(world.requests.length - before).toBeLessThan(200);
+  });
+
+  it('leaves no session behind that was being created', async () => {
+    const { world, time, a } = new World();
+    world.injectEach(on('a', 'create'), { kind: 'slow', there: 100, back: 100 });
+    const waiting = endOf(a.acquire('x'));
+    await time.advance(150);
+    await time.settled(a.close());
+    expect(await waiting).toBe('CLOSED');
+    expect(world.store.names()).toEqual([]);
+  });
+
+  it('waits for seconds at most for the answer to that', async () => {
+    const { world, time, a } = new World();
+    world.inject(() => ({ kind: 'lose-request' }));
+    const waiting = endOf(a.acquire('x'));
+    await time.advance(50);
+    await time.settled(a.close(), 4_000);
+    expect(await waiting).toBe('CLOSED');
+  });
+
+  it('tells the work of run(), and releases its lock only when that has ended', async () => {
+    const { world, time, a, b } = new World();
+    const working = a.lock('x').run(stubborn(world, 3_000));
+    await time.advance(100);
+    const waiting = b.acquire('x');
+    await time.advance(100);
+    const closing = a.close();
+    const held = await time.settled(waiting);
+    const grantedAt = time.now;
+    expect(grantedAt).toBeGreaterThanOrEqual(await time.settled(working));
+    await time.settled(closing);
+    await time.settled(held.release());
+  });
+
+  it('does not wait for the work that it is called by', async () => {
+    const { world, time, a } = new World();
+    const election = a.election('e');
+    const working = a.lock('x').run(async ({ signal }) => {
+      await a.close();
+      return signal.reason as unknown;
+    });
+    expect(await time.settled(working)).toMatchObject({ code: 'CLOSED' });
+    await expect(election.acquire()).rejects.toMatchObject({ code: 'CLOSED' });
+    await world.closeAll(a);
+  });
+
+  it('keeps the lock of work that has called it until that has ended', async () => {
+    const { world, time, a, b } = new World();
+    let endedAt = Number.POSITIVE_INFINITY;
+    const working = a.lock('x').run(async () => {
+      await a.close();
+      await sleep(world, 3_000);
+      endedAt = time.now;
+    });
+    const held = await time.settled(b.acquire('x'), 5_000);
+    expect(time.now).toBeGreaterThanOrEqual(endedAt);
+    await time.settled(Promise.all([working, held.release(), a.close(), b.close()]));
+    expect(world.store.names()).toEqual([]);
+  });
+
+  it.each(Object.entries(WORKS))('never waits for itself inside of %s', async (_, run) => {
+    const { world, time, a, b } = new World();
+    const begun = new Set<string>();
+    // Each closes its own client and the other one, which somebody else closes at the same time.
+    const works = [a, b].map((process) =>
+      run(process, async () => {
+        begun.add(process.name);
+        while (begun.size < 2) await sleep(world, 10);
+        await sleep(world, 100);
+        await Promise.all([a.close(), b.close()]);
+      }),
+    );
+    const others = [a, b].map((process) => process.lock(process.name).run(stubborn(world, 3_000)));
+    while (begun.size < 2) await time.advance(1_000);
+    const closing = Promise.all([a.close(), b.close()]);
+    await time.settled(Promise.all([closing, ...works, ...others]), 20_000);
+    // What stays are the Leases of an election and of a job, which outlive their processes.
+    expect(world.store.names().filter((name) => !/^(e|job)-/.test(name))).toEqual([]);
+    expect([a.host.timers, b.host.timers]).toEqual([0, 0]);
+  });
+
+  it.each(Object.entries(WORKS))('nor where %s awaits a listener that does so', async (_, run) => {
+    const { time, a } = new World();
+    const begun: AbortSignal[] = [];
+    const working = run(a, ({ signal }) => {
+      begun.push(signal);
+      return new Promise((resolve) => {
+        signal.addEventListener('abort', () => void a.close().then(resolve), { once: true });
+      });
+    });
+    while (begun.length === 0) await time.advance(1_000);
+    await time.settled(Promise.all([a.close(), working]), 20_000);
+    expect(a.host.timers).toBe(0);
+  });
+
+  it.each(['exclusive', 'shared'] as const)(
+    'never releases a lock (%s) under work that was granted it at that moment',
+    async (mode) => {
+      for (let steps = 0; steps < 15; steps += 1) {
+        const { world, time, a, b } = new World();
+        const lock = a.lock('x', { mode });
+        const before = await time.settled(lock.acquire());
+        let running = 0;
+        const working = lock.run(async () => {
+          running += 1;
+          await sleep(world, 3_000);
+          running -= 1;
+        });
+        const ended = endOf(working);
+        // The lock is handed over within the process, and the work begins a few microtasks later.
+        void before.release();
+        for (let step = 0; step < steps; step += 1) await Promise.resolve();
+        const closing = a.close();
+        const next = await time.settled(b.acquire('x'));
+        expect(running).toBe(0);
+        await time.settled(Promise.all([next.release(), closing, b.close()]));
+        expect(['done', 'CLOSED']).toContain(await ended);
+      }
+    },
+  );
+
+  it('does not wait for work that has lost its lock and goes on, inside of other work either', async () => {
+    const { world, time, a } = new World();
+    void a.lock('x').run(() => new Promise(() => undefined));
+    const working = a.lock('y').run(() => sleep(world, 3_000).then(() => a.close()));
+    await time.advance(2_000);
+    world.store.removeByHand('x');
+    await time.settled(working, 5_000);
+    await time.settled(a.close(), 1_000);
+  });
+
+  it.each(['several locks', 'a lock in which another is downgraded'])(
+    'does not wait for itself inside of work under %s of which one was lost',
+    async (kind) => {
+      const { world, time, a } = new World();
+      const closing = async (): Promise<void> => {
+        await sleep(world, 2_000);
+        world.store.removeByHand('x');
+        await sleep(world, 1_000);
+        await a.close();
+      };
+      const working =
+        kind === 'several locks'
+          ? a.locks.lockAll(['x', 'y']).run(closing)
+          : a.lock('y').run(async () => {
+              const writing = await a.acquire('x');
+              await a.downgrade('x', writing);
+              await closing();
+            });
+      await time.settled(endOf(working), 10_000);
+      await time.settled(a.close(), 1_000);
+    },
+  );
+
+  it('waits inside of work for other work that closes another client', async () => {
+    const { world, time, a, b } = new World();
+    const last = b.lock('z').run(() => sleep(world, 3_000));
+    await time.advance(100);
+    let hasEnded = false;
+    const other = a.lock('x').run(async () => {
+      await b.close();
+      hasEnded = true;
+    });
+    await time.advance(100);
+    const closing = a.lock('y').run(async () => {
+      await a.close();
+      return hasEnded;
+    });
+    expect(await time.settled(closing, 10_000)).toBe(true);
+    await time.settled(Promise.all([last, other, a.close()]));
+  });
+
+  it('waits to the end for another client that it closes', async () => {
+    const { world, time, a, b } = new World();
+    const working = a.lock('x').run(async () => {
+      const other = b.lock('y').run(stubborn(world, 3_000));
+      await sleep(world, 100);
+      await b.close();
+      expect(world.store.peek('y')).toBeUndefined();
+      await other;
+    });
+    await time.settled(working, 5_000);
+  });
+
+  it('tells all work at once, and does not wait for shards to be handed over before', async () => {
+    const { world, time, a, b } = new World();
+    for (const process of [a, b]) {
+      const running = process.shards.shards('orders', { count: 4 }).run(async ({ signal }) => {
+        await stubborn(world, 3_000)({ signal });
+      });
+      running.catch((error: unknown) => world.fail(error));
+    }
+    const working = a.lock('x').run(stubborn(world, 0));
+    await time.advance(5_000);
+    const closing = a.close();
+    await time.settled(working, 100);
+    await time.settled(closing, 20_000);
+  });
+});
+
+describe('ending a campaign that leads', () => {
+  it('by work that closes the client as soon as it begins lets that end first', async () => {
+    const { world, time, a, b } = new World();
+    let endedAt = Number.POSITIVE_INFINITY;
+    const running = a.election('e').run(async () => {
+      void a.close();
+      await sleep(world, 3_000);
+      endedAt = time.now;
+    });
+    await time.advance(100);
+    await time.settled(b.lead(b.election('e')));
+    expect(time.now).toBeGreaterThanOrEqual(endedAt);
+    await time.settled(running);
+  });
+
+  it.each(['by its signal', 'by closing the client'])('%s lets the work end first', async (how) => {
+    const { world, time, a, b } = new World();
+    const stop = new AbortController();
+    let endedAt = Number.POSITIVE_INFINITY;
+    const work = stubborn(world, 3_000);
+    const running = a.election('e').run(
+      async (term) => {
+        endedAt = await work(term);
+      },
+      { signal: stop.signal },
+    );
+    await time.advance(100);
+    const next = b.lead(b.election('e'));
+    await time.advance(100);
+    let closing: Promise<void> | undefined;
+    if (how === 'by its signal') stop.abort();
+    else closing = a.close();
+    await time.settled(next);
+    expect(time.now).toBeGreaterThanOrEqual(endedAt);
+    await time.settled(running);
+    await closing;
+  });
+});

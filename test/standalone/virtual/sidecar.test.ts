@@ -1,0 +1,341 @@
+import { beforeEach, describe, expect, test } from 'vitest';
+import type { Answer } from '../../../src/sidecar/http-server.ts';
+import { refused } from '../../../src/sidecar/refusal.ts';
+import { readRequest } from '../../../src/sidecar/request.ts';
+import { Sidecar } from '../../../src/sidecar/sidecar.ts';
+import { TestCluster } from '../../../src/testing/test-cluster.ts';
+import type { TestProcess } from '../../../src/testing/test-process.ts';
+import { seeded } from '../../../harness/util/random.ts';
+
+interface Told {
+  readonly status: number;
+  readonly fence?: string;
+  readonly heldFor: number;
+  readonly waited: number;
+  readonly releaseRequested?: string | null;
+  readonly code?: string;
+  /** Until when the program relies on the answer. */
+  readonly until: number;
+}
+
+let cluster: TestCluster;
+let pod: TestProcess;
+let sidecar: Sidecar;
+let other: TestProcess;
+
+beforeEach(() => {
+  cluster = new TestCluster();
+  pod = cluster.process('pod');
+  sidecar = new Sidecar(pod.leasehold, () => undefined);
+  other = cluster.process('other');
+  return () => cluster[Symbol.asyncDispose]();
+});
+
+/** The clock of all programs. */
+function now(): number {
+  return other.leasehold.clock.now();
+}
+
+/** Asks as a program does: `PUT /locks/x/a`. */
+async function ask(
+  request: string,
+  gone = new AbortController().signal,
+  asked = sidecar,
+): Promise<Told> {
+  const [method = '', url = ''] = request.split(' ');
+  const sent = now();
+  const answer = await answerOf(asked, method, url, { arrivedAt: sent, gone });
+  const told = answer.json as Omit<Told, 'status' | 'until'>;
+  return { status: answer.status, ...told, until: sent + (told.waited + told.heldFor) * 1_000 };
+}
+
+async function answerOf(
+  asked: Sidecar,
+  method: string,
+  url: string,
+  request: Parameters<Sidecar['handle']>[1],
+): Promise<Answer> {
+  try {
+    return await asked.handle(readRequest(method, url, ''), request);
+  } catch (error) {
+    const { status, code } = refused(error);
+    return { status, json: { code }, text: '' };
+  }
+}
+
+describe('what a program is promised', () => {
+  test('is over before another process holds the lock, if the sidecar is frozen after its answer', async () => {
+    const { until } = await ask('POST /locks/x?id=a&hold=10m');
+    pod.pause();
+    const next = await cluster.settled(other.leasehold.lock('x').acquire());
+    expect(next.valid).toBe(true);
+    expect(now()).toBeGreaterThan(until);
+    pod.resume();
+    expect(await ask('PUT /locks/x/a')).toMatchObject({ status: 410, code: 'LOST' });
+    expect(await ask('GET /locks/x/a')).toMatchObject({ status: 410, code: 'LOST' });
+  });
+
+  test('counts from when it has sent its request, also after a wait', async () => {
+    const held = await other.leasehold.lock('x').acquire();
+    const asking = ask('POST /locks/x?id=a&wait=1m');
+    await cluster.advance('40s');
+    void held.release();
+    const { waited, heldFor, until } = await cluster.settled(asking);
+    expect(waited).toBeGreaterThanOrEqual(40);
+    expect(heldFor).toBeGreaterThan(5);
+    expect(heldFor).toBeLessThanOrEqual(12);
+    expect(until - now()).toBeLessThanOrEqual(heldFor * 1_000);
+  });
+
+  test('is no longer than what is left of hold, and holds although a renewal makes that shorter', async () => {
+    const { until, heldFor } = await ask('POST /locks/x?id=a&hold=9s');
+    expect(heldFor).toBe(9);
+    await cluster.advance('1s');
+    expect(await ask('PUT /locks/x/a?hold=1s')).toMatchObject({ status: 200, until });
+    const next = other.leasehold.lock('x').acquire();
+    await cluster.settled(next);
+    expect(now()).toBeGreaterThanOrEqual(until);
+  });
+});
+
+describe('a program that does not renew', () => {
+  test('loses the lock at the end of hold, though the sidecar lives', async () => {
+    await ask('POST /locks/x?id=a&hold=20s');
+    const next = other.leasehold.lock('x').acquire();
+    await cluster.advance('19s');
+    expect(cluster.holders('x')).toEqual(['pod']);
+    expect(await ask('GET /locks/x/a')).toMatchObject({ status: 200, heldFor: 1 });
+    await cluster.advance('1s');
+    expect(await ask('GET /locks/x/a')).toMatchObject({ status: 410, code: 'EXPIRED' });
+    await cluster.advance(2_999);
+    expect(cluster.holders('x')).toEqual(['pod']);
+    await cluster.advance(1);
+    expect(cluster.holders('x')).toEqual(['other']);
+    await next;
+    expect(await ask('PUT /locks/x/a')).toMatchObject({ status: 410, code: 'EXPIRED' });
+    expect(await ask('POST /locks/x?id=a')).toMatchObject({ status: 410, code: 'EXPIRED' });
+  });
+
+  test('keeps it as long as it does, with the last hold', async () => {
+    const { fence } = await ask('POST /locks/x?id=a&hold=1s');
+    expect(await ask('PUT /locks/x/a?hold=20s')).toMatchObject({ status: 200, fence });
+    for (let turn = 0; turn < 10; turn += 1) {
+      await cluster.advance('19s');
+      expect(await ask('PUT /locks/x/a')).toMatchObject({ status: 200, fence });
+    }
+  });
+});
+
+describe('a lost connection', () => {
+  test('keeps the place in the queue, if the program comes back with its id', async () => {
+    const held = await other.leasehold.lock('x').acquire();
+    const cut = new AbortController();
+    const first = ask('POST /locks/x?id=a', cut.signal);
+    await cluster.advance('1s');
+    const later = cluster.process('later').leasehold.lock('x').acquire();
+    cut.abort();
+    await first;
+    await cluster.advance('4s');
+    expect(cluster.waiters('x')).toEqual(['pod', 'later']);
+    const again = ask('POST /locks/x?id=a');
+    await cluster.advance('10s');
+    await held.release();
+    const { fence } = await cluster.settled(again);
+    expect(fence).toBeDefined();
+    // The answer is lost: it is the same hold.
+    expect(await ask('POST /locks/x?id=a')).toMatchObject({ status: 200, fence });
+    await ask('DELETE /locks/x/a');
+    expect((await cluster.settled(later)).valid).toBe(true);
+  });
+
+  test('ends the wait some seconds later, if it does not', async () => {
+    const held = await other.leasehold.lock('x').acquire();
+    const cut = new AbortController();
+    const asking = ask('POST /locks/x?id=a&wait=10m', cut.signal);
+    await cluster.advance('1s');
+    cut.abort();
+    await asking;
+    await cluster.advance('6s');
+    expect(cluster.waiters('x')).toEqual([]);
+    await held.release();
+    // Nobody was granted anything, so the id is free.
+    expect(await ask('POST /locks/x?id=a')).toMatchObject({ status: 200 });
+  });
+
+  test('ends a hold that nobody was told of', async () => {
+    const held = await other.leasehold.lock('x').acquire();
+    const cut = new AbortController();
+    const asking = ask('POST /locks/x?id=a&hold=10m', cut.signal);
+    await cluster.advance('1s');
+    cut.abort();
+    await asking;
+    await held.release();
+    const next = await cluster.settled(other.leasehold.lock('x').acquire({ timeout: '6s' }));
+    await next.release();
+    expect(await ask('POST /locks/x?id=a')).toMatchObject({ status: 200 });
+  });
+});
+
+describe('a release', () => {
+  test('does no harm when it comes late or again', async () => {
+    expect(await ask('DELETE /locks/x/a')).toMatchObject({ status: 200 });
+    await ask('POST /locks/x?id=a');
+    expect(await ask('DELETE /locks/x/a')).toMatchObject({ status: 200 });
+    // The same id would be at the mercy of a release that is still on its way.
+    expect(await ask('POST /locks/x?id=a')).toMatchObject({ status: 410 });
+    const { fence } = await ask('POST /locks/x?id=b');
+    expect(await ask('DELETE /locks/x/a')).toMatchObject({ status: 200 });
+    expect(await ask('GET /locks/x/b')).toMatchObject({ status: 200, fence });
+    expect(await ask('DELETE /locks/y/b')).toMatchObject({ status: 409 });
+  });
+
+  test('ends a wait', async () => {
+    await ask('POST /locks/x?id=a');
+    const waiting = ask('POST /locks/x?id=b');
+    expect(await ask('GET /locks/x/b')).toMatchObject({ status: 423 });
+    await ask('DELETE /locks/x/b');
+    expect(await waiting).toMatchObject({ status: 410 });
+  });
+});
+
+describe('a program that waits for news', () => {
+  test('is told of a lost lock at once', async () => {
+    await ask('POST /locks/x?id=a&hold=10m');
+    const news = ask('GET /locks/x/a?wait=10m');
+    pod.disconnect();
+    const started = now();
+    expect(await cluster.settled(news)).toMatchObject({ status: 410, code: 'LOST' });
+    expect(now() - started).toBeLessThanOrEqual(12_000);
+    expect(await ask('PUT /locks/x/a')).toMatchObject({ status: 410, code: 'LOST' });
+  });
+
+  test('is told once that somebody asks for the lock', async () => {
+    await ask('POST /locks/x?id=a&hold=10m');
+    const news = ask('GET /locks/x/a?wait=10m');
+    await cluster.settled(other.leasehold.lock('x').requestRelease({ reason: 'a deployment' }));
+    const told = {
+      status: 200,
+      releaseRequested: expect.stringContaining('a deployment') as string,
+    };
+    expect(await cluster.settled(news)).toMatchObject(told);
+    const more = await cluster.settled(ask('GET /locks/x/a?wait=1m'));
+    expect(more).toMatchObject({ ...told, waited: 60 });
+  });
+});
+
+describe('a sidecar that is told to end', () => {
+  test('keeps what it has promised, and nothing longer', async () => {
+    await ask('POST /locks/x?id=a&hold=10m');
+    await ask('POST /locks/y?id=b');
+    const waiting = ask('POST /locks/x?id=c');
+    const news = ask('GET /locks/x/a?wait=10m');
+    const closing = sidecar.close();
+    const next = other.leasehold.lock('x').acquire();
+    expect(await waiting).toMatchObject({ status: 503, code: 'CLOSED' });
+    expect(await news).toMatchObject({ status: 200, releaseRequested: 'the sidecar ends' });
+    expect(await ask('POST /locks/z')).toMatchObject({ status: 503, code: 'CLOSED' });
+    await ask('DELETE /locks/y/b');
+    await cluster.advance('3s');
+    const { until } = await ask('PUT /locks/x/a');
+    expect(until).toBeGreaterThan(now());
+    await cluster.settled(next);
+    expect(now()).toBeGreaterThanOrEqual(until);
+    await closing;
+  });
+});
+
+test('an id keeps to one lock and one mode', async () => {
+  await ask('POST /locks/x?id=a&mode=read');
+  expect(await ask('POST /locks/x?id=b&mode=read')).toMatchObject({ status: 200 });
+  expect(await ask('POST /locks/x?id=a')).toMatchObject({ status: 409 });
+  expect(await ask('POST /locks/y?id=a&mode=read')).toMatchObject({ status: 409 });
+  expect(await ask('PUT /locks/y/a')).toMatchObject({ status: 409 });
+  expect(await ask('POST /locks/x?wait=0')).toMatchObject({ status: 423, code: 'TIMEOUT' });
+});
+
+test('a lock is taken from the lock servers, too, and is another one there', async () => {
+  cluster.server('orders');
+  await ask('POST /locks/x?id=a');
+  const asked = await cluster.settled(ask('POST /servers/orders/locks/x?id=b'));
+  expect(asked).toMatchObject({ status: 200 });
+  expect(cluster.holders('x', { server: 'orders' })).toEqual(['pod']);
+  expect(await ask('GET /servers/orders/locks/x/a')).toMatchObject({ status: 409 });
+});
+
+test('nobody learns that others hold a lock while the API server cannot be asked', async () => {
+  await ask('POST /locks/x?id=a');
+  pod.disconnect();
+  await cluster.advance('1m');
+  const asked = await cluster.settled(ask('POST /locks/y?wait=30s'));
+  expect(asked).toMatchObject({ status: 503, code: 'API_UNREACHABLE' });
+});
+
+test('there is a limit to programs that hold and wait', async () => {
+  await Promise.all(
+    Array.from({ length: 1_000 }, (_, n) => ask(`POST /locks/x?mode=read&id=${String(n)}`)),
+  );
+  expect(await ask('POST /locks/x?mode=read')).toMatchObject({ status: 429, code: 'SERVER_LIMIT' });
+  await ask('DELETE /locks/x/7');
+  expect(await ask('POST /locks/x?mode=read')).toMatchObject({ status: 200 });
+});
+
+test('elections that have failed do not count towards their limit', async () => {
+  for (let n = 0; n < 100; n += 1) {
+    await other.leasehold.lock(`x${String(n)}`).acquire();
+    await ask(`GET /leader/x${String(n)}`);
+  }
+  await cluster.advance('1m');
+  expect(await ask('GET /leader/y')).toMatchObject({ status: 200, name: 'pod' });
+});
+
+test.each([1, 2, 3, 4, 5, 6, 7, 8])(
+  'no two programs rely on a lock, whatever they and their sidecars do: %i',
+  async (seed) => {
+    const random = seeded(seed);
+    const pods = [pod, cluster.process('second')];
+    const sidecars = [sidecar, new Sidecar(pods[1]?.leasehold ?? pod.leasehold, () => undefined)];
+    /** Until when a program relies on its hold, by its id. */
+    const relied = new Map<string, number>();
+    const known = new Map<string, Sidecar>();
+    let grants = 0;
+    const check = (): void => {
+      const all = [...relied].filter(([, until]) => until > now());
+      if (all.length > 1) throw new Error(`they all rely on x: ${JSON.stringify(all)}`);
+    };
+    const send = async (id: string, request: string): Promise<void> => {
+      const cut = new AbortController();
+      if (random() < 0.2) setImmediate(() => cut.abort());
+      const { status, until } = await ask(request, cut.signal, known.get(id));
+      if (status === 410) relied.delete(id);
+      if (status !== 200 || cut.signal.aborted || !known.has(id)) return;
+      if (!relied.has(id)) grants += 1;
+      relied.set(id, Math.max(until, relied.get(id) ?? 0));
+      check();
+    };
+    for (let turn = 0; turn < 600; turn += 1) {
+      const one = Math.floor(random() * 2);
+      const ids = [...known.keys()];
+      const id = ids[Math.floor(random() * ids.length)] ?? 'first';
+      const hold = `hold=${String(1 + Math.floor(random() * 20))}s`;
+      const dice = random();
+      if (dice < 0.2 || ids.length === 0) {
+        const next = `program-${String(turn)}`;
+        known.set(next, sidecars[one] ?? sidecar);
+        void send(next, `POST /locks/x?id=${next}&${hold}&wait=${dice < 0.05 ? '0' : '20s'}`);
+      } else if (dice < 0.3) void send(id, `POST /locks/x?id=${id}`);
+      else if (dice < 0.6) void send(id, `PUT /locks/x/${id}?${hold}`);
+      else if (dice < 0.7) {
+        relied.delete(id);
+        const at = known.get(id);
+        known.delete(id);
+        void ask(`DELETE /locks/x/${id}`, undefined, at);
+      } else if (dice < 0.72) pods[one]?.pause();
+      else if (dice < 0.75) pods[one]?.resume();
+      else if (dice < 0.77) pods[one]?.disconnect();
+      else if (dice < 0.8) pods[one]?.reconnect();
+      await cluster.advance(Math.floor(random() * 2_000));
+      check();
+    }
+    expect(grants).toBeGreaterThan(0);
+  },
+);

@@ -1,0 +1,86 @@
+import { describe, expect, it } from 'vitest';
+import type { Held } from '../../../src/primitives/lock/held.ts';
+import type { VirtualProcess } from '../sim/world/process.ts';
+import { FAILS, TTL, guardSays, on, rejection } from './world/helpers.ts';
+import { World } from './world/world.ts';
+
+type Try = (process: VirtualProcess, signal?: AbortSignal) => Promise<Held | undefined>;
+
+const withSignal = (signal?: AbortSignal) => (signal ? { signal } : {});
+const kinds: [string, Try][] = [
+  ['a mutex', (process, signal) => process.lock('x').tryAcquire(withSignal(signal))],
+  [
+    'a read',
+    (process, signal) => process.lock('x', { mode: 'shared' }).tryAcquire(withSignal(signal)),
+  ],
+  ['a permit', (process, signal) => process.locks.semaphore('x', 3).tryAcquire(withSignal(signal))],
+];
+
+const UNREACHABLE = { code: 'API_UNREACHABLE' };
+
+describe.each(kinds)('a try to have %s', (_, tryAcquire) => {
+  it('is over when its signal aborts, and gives back what it gets afterwards', async () => {
+    const { world, time, a, b } = new World();
+    world.injectOnce(on('a', 'create', 'x'), { kind: 'slow', there: 100, back: 3_000 });
+    const stop = new AbortController();
+    const trying = rejection(tryAcquire(a, stop.signal));
+    await time.advance(500);
+    stop.abort(new Error('enough'));
+    expect(await time.settled(trying, 1)).toMatchObject({ code: 'ABORTED' });
+    await time.advance(3_000);
+    expect(world.store.peek('x')).toBeUndefined();
+    await time.settled(b.acquire('x'), 100);
+  });
+
+  it('says that the API server cannot be reached, also where there is no session yet', async () => {
+    const { world, time, a } = new World();
+    world.inject(() => ({ kind: 'unsent' }));
+    const trying = rejection(tryAcquire(a));
+    expect(await time.settled(trying, TTL)).toMatchObject(UNREACHABLE);
+    await time.settled(a.close(), TTL);
+    expect(a.host.timers).toBe(0);
+  });
+
+  it('ends with an error where it is free and cannot be had', async () => {
+    const { world, time, a, b } = new World();
+    const stop = world.injectEach(on('a', 'create', 'x'), FAILS);
+    expect(await time.settled(rejection(tryAcquire(a)), TTL)).toMatchObject(UNREACHABLE);
+    stop();
+    await time.settled(b.acquire('x'), TTL);
+  });
+
+  it('leaves its entry to be found dead where the session was lost before the answer came', async () => {
+    const { world, time, a, b } = new World();
+    // So that there is a session.
+    await world.passOn(a.acquire('y'));
+    world.injectOnce(on('a', 'create', 'x'), { kind: 'slow', there: 10, back: 10 });
+    const trying = tryAcquire(a);
+    await time.advance(15);
+    await world.standstill(a, 2 * TTL);
+    expect(await time.settled(trying, TTL)).toBeUndefined();
+    // The next session begins, and the lost one is left blank: proof at once. Deleted it would be one a ttl later.
+    await time.settled(a.acquire('y'), TTL);
+    await time.advance(TTL / 2);
+    await time.settled(b.acquire('x'), 3_000);
+  });
+});
+
+describe.each(kinds.slice(1))('a try to have %s beside others', (_, tryAcquire) => {
+  it('ends with an error where there is room and it cannot be had', async () => {
+    const { world, time, a, b } = new World();
+    const other = await time.settled(tryAcquire(b));
+    const stop = world.injectEach(on('a', 'replace', 'x'), FAILS);
+    expect(await time.settled(rejection(tryAcquire(a)), TTL)).toMatchObject(UNREACHABLE);
+    stop();
+    await time.settled(other?.release() ?? Promise.resolve());
+    await time.settled(b.acquire('x'), TTL);
+  });
+
+  it('finds it taken where the guard refuses its write for now', async () => {
+    const { world, time, a, b } = new World();
+    await time.settled(tryAcquire(b));
+    world.injectEach(on('a', 'replace', 'x'), guardSays('settle'));
+    expect(await time.settled(tryAcquire(a), TTL)).toBeUndefined();
+    expect(world.requests.filter(on('a', 'replace', 'x'))).toHaveLength(1);
+  });
+});

@@ -1,0 +1,62 @@
+import type { Election } from '../../../../src/primitives/election/election.ts';
+import type { ElectionOptions } from '../../../../src/primitives/election/options.ts';
+import type { Leadership } from '../../../../src/primitives/election/term.ts';
+import { firstAbort } from '../../../../src/util/abort.ts';
+import type { Lease } from '../../../../src/protocol/lease.ts';
+import { must } from './helpers.ts';
+import type { VirtualProcess } from '../../sim/world/process.ts';
+import { World } from './world.ts';
+
+/** A process that may stand for the election `controller`, with client-go's times. */
+export interface Candidate {
+  readonly process: VirtualProcess;
+  readonly election: Election;
+  readonly lead: () => Promise<Leadership>;
+}
+
+export function candidate(world: World, name: string, options?: ElectionOptions): Candidate {
+  return candidateOf(world.process(name), options);
+}
+
+export function candidateOf(process: VirtualProcess, options?: ElectionOptions): Candidate {
+  const election = process.election('controller', options);
+  return { process, election, lead: () => process.lead(election) };
+}
+
+/** Leads until it is asked to stop, again and again. */
+export function stands(world: World, name: string, options?: ElectionOptions): Candidate {
+  const standing = candidate(world, name, options);
+  void standing.election.run(({ signal }) => firstAbort(signal));
+  return standing;
+}
+
+/** The Lease of the election. */
+export function leaseOf({ store }: World): Lease {
+  return must(store.peek('controller'));
+}
+
+/** Candidate `a` is the only one, and does not stand yet. */
+export function alone(options?: ElectionOptions) {
+  const { world, time } = new World();
+  return { world, time, ...candidate(world, 'a', options) };
+}
+
+/** Candidates `a`, with these options, and `b` do not stand yet. */
+export function unled(options?: ElectionOptions, world = new World()) {
+  const { time, store } = world;
+  return { world, time, store, a: candidate(world, 'a', options), b: candidate(world, 'b') };
+}
+
+/** Candidate `a` leads, and `b` does not stand yet. */
+export async function led(world?: World) {
+  const given = unled({}, world);
+  return { ...given, term: await given.time.settled(given.a.lead()) };
+}
+
+/** The same, but `b` has stood for so many milliseconds. */
+export async function contested(stoodFor: number) {
+  const given = await led();
+  const waiting = given.b.lead();
+  await given.time.advance(stoodFor);
+  return { ...given, waiting };
+}

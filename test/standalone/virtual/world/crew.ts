@@ -1,0 +1,62 @@
+import type { ScheduledRun } from '../../../../src/primitives/schedule/live-run.ts';
+import type { OnceOptions } from '../../../../src/primitives/schedule/options.ts';
+import type { ProcessOptions, VirtualProcess } from '../../sim/world/process.ts';
+import type { World } from './world.ts';
+
+/** Virtual time begins 20 s after a full minute. */
+export const UNTIL_FIRST_MS = 20_000;
+export const EVERY_MINUTE: OnceOptions = { every: '1m', atMost: '30s' };
+
+interface Done {
+  readonly by: string;
+  readonly tick: string;
+  readonly at: number;
+  readonly fence: bigint;
+}
+
+/** Processes with the same job, and what they have done. */
+export class Crew {
+  readonly world: World;
+  readonly done: Done[] = [];
+  readonly lives: Promise<void>[] = [];
+
+  constructor(world: World) {
+    this.world = world;
+  }
+
+  hire(name: string, options = EVERY_MINUTE, how: ProcessOptions = {}): VirtualProcess {
+    const process = this.world.process(name, how);
+    const job = process.schedules.job('report', options);
+    const run = (its: ScheduledRun): unknown => {
+      this.note(name, its);
+      return this.work(name, its);
+    };
+    this.lives.push(job.run(run));
+    return process;
+  }
+
+  /** What a test has them do. */
+  work: (by: string, run: ScheduledRun) => unknown = () => undefined;
+
+  note(by: string, { tick, fence }: ScheduledRun): void {
+    this.done.push({ by, tick: tick.toISOString().slice(11, 19), at: this.world.time.now, fence });
+  }
+
+  get ticks(): string[] {
+    return this.done.map(({ tick }) => tick);
+  }
+
+  /** The ticks that have been run after so many more milliseconds. */
+  async ticksAfter(duration: number): Promise<string[]> {
+    await this.world.time.advance(duration);
+    return this.ticks;
+  }
+
+  annotation(
+    part: 'run' | 'last' | 'plan' | 'earlier' | 'request',
+  ): Record<string, unknown> | undefined {
+    const text = this.world.store.peek('report')?.metadata.annotations;
+    const found = text?.[`schedule.leasehold.dev/${part}`];
+    return found === undefined ? undefined : (JSON.parse(found) as Record<string, unknown>);
+  }
+}

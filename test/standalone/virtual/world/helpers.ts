@@ -1,0 +1,98 @@
+import type { Lease } from '../../../../src/protocol/lease.ts';
+import type { Fault, SentRequest, Verb } from '../../sim/world/network.ts';
+import type { VirtualProcess } from '../../sim/world/process.ts';
+import type { World } from './world.ts';
+
+/** Of a session, by default. */
+export const TTL = 15_000;
+export const MINUTE = 60_000;
+
+/** The API server fails, and has done nothing. */
+export const FAILS: Fault = { kind: 'fail', status: 500, done: false };
+
+/** As the API server answers who lacks a permission. */
+export const FORBIDDEN = { kind: 'refuse', status: 403, reason: 'Forbidden' } as const;
+
+/** What may become of a write that is done once, or never. */
+export const FAULTS: readonly Fault[] = [
+  { kind: 'lose-answer', after: 30 },
+  { kind: 'lose-request', after: 30 },
+  { kind: 'fail', status: 504, done: true },
+  { kind: 'fail', status: 500, done: false },
+  { kind: 'late', after: 30, lands: 31 },
+  { kind: 'late', after: 30, lands: 60 },
+  { kind: 'late', after: 30, lands: 3_000 },
+  { kind: 'unsent' },
+  { kind: 'refuse', status: 429, retryAfter: 1_000 },
+  { kind: 'proxy', status: 404 },
+];
+
+/** For the work of a simulated process: `delay` milliseconds of virtual time. */
+export function sleep(world: World, delay: number): Promise<void> {
+  return new Promise((resolve) => world.time.schedule(delay, resolve));
+}
+
+/** Matches the requests of one process: all, those with one verb, or those on one Lease, too. */
+export function on(process: string, verb?: Verb, name?: string) {
+  return (request: SentRequest): boolean =>
+    request.process === process &&
+    (verb === undefined || request.verb === verb) &&
+    (name === undefined || request.name === name);
+}
+
+/** What the guard of a namespace answers by one of its rules. */
+export function guardSays(rule: string): Fault {
+  const message = `denied request: leasehold-guard/${rule}: held by another`;
+  return { ...FORBIDDEN, message };
+}
+
+/** The Lease, or what was found in it; fails when there is none. */
+export function must<T>(one: T | undefined): T {
+  if (one === undefined) throw new Error('there is none');
+  return one;
+}
+
+/** The names of the Leases of sessions. */
+export function sessionsIn({ store }: World): string[] {
+  return store.withRole('session');
+}
+
+/** The session Lease of a process. */
+export function sessionOf(world: World, process: string): Lease {
+  const name = sessionsIn(world).find((session) => session.startsWith(`${process}-`));
+  return must(name === undefined ? undefined : world.store.peek(name));
+}
+
+/** As the garbage collector does when the Pod is deleted by force. */
+export function deleteSessions(world: World, { name }: VirtualProcess): void {
+  for (const session of sessionsIn(world)) {
+    if (session.startsWith(`${name}-`)) world.store.removeByHand(session);
+  }
+}
+
+/** What `read` makes of each value, as the values come. */
+export function collected<T, R>(values: AsyncIterable<T>, read: (value: T) => R): R[] {
+  const seen: R[] = [];
+  void (async () => {
+    for await (const value of values) seen.push(read(value));
+  })();
+  return seen;
+}
+
+/** `done`, or the code of the error with which the promise was rejected. */
+export function endOf(promise: Promise<unknown>): Promise<string> {
+  return promise.then(
+    () => 'done',
+    (error: unknown) => (error as { code?: string }).code ?? String(error),
+  );
+}
+
+/** The error with which the promise was rejected; fails when it was not. */
+export async function rejection(promise: Promise<unknown>): Promise<unknown> {
+  try {
+    await promise;
+  } catch (error) {
+    return error;
+  }
+  throw new Error('it was not rejected');
+}

@@ -1,0 +1,50 @@
+import { refused } from '../../../../src/sidecar/refusal.ts';
+import { readRequest } from '../../../../src/sidecar/request.ts';
+import { Sidecar } from '../../../../src/sidecar/sidecar.ts';
+import type { TestCluster } from '../../../../src/testing/test-cluster.ts';
+import type { TestProcess } from '../../../../src/testing/test-process.ts';
+
+/** The status of a response, and the fields of its body. */
+export interface SidecarResponse {
+  readonly status: number;
+  readonly code?: string;
+  readonly fence?: string;
+  readonly heldFor?: number;
+  readonly releaseRequested?: string | null;
+}
+
+/** A Pod with a sidecar, in virtual time. */
+export class SidecarPod {
+  readonly process: TestProcess;
+  readonly sidecar: Sidecar;
+  readonly log: string[] = [];
+  readonly #cluster: TestCluster;
+
+  constructor(cluster: TestCluster, name: string) {
+    this.#cluster = cluster;
+    this.process = cluster.process(name);
+    this.sidecar = new Sidecar(this.process.leasehold, (line) => this.log.push(line));
+  }
+
+  get now(): number {
+    return this.process.leasehold.clock.now();
+  }
+
+  /** Sends a request such as `PUT /locks/x/a`. Time does not move. */
+  async send(request: string, gone = new AbortController().signal): Promise<SidecarResponse> {
+    const [method = '', url = ''] = request.split(' ');
+    try {
+      const call = readRequest(method, url, '');
+      const { status, json } = await this.sidecar.handle(call, { arrivedAt: this.now, gone });
+      return { ...(json as object), status };
+    } catch (error) {
+      const { status, code } = refused(error);
+      return { status, code };
+    }
+  }
+
+  /** Sends a request, and moves time until its response arrives. */
+  request(request: string): Promise<SidecarResponse> {
+    return this.#cluster.settled(this.send(request));
+  }
+}

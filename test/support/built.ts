@@ -1,0 +1,29 @@
+import { execFile } from 'node:child_process';
+import { globSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+
+const ROOT = join(import.meta.dirname, '../..');
+/** What the build reads. */
+const SOURCES = ['src/**', 'scripts/{build,page}.ts', 'package-lock.json'];
+
+/** The last build of this checkout. */
+export const DIST = join(ROOT, 'dist');
+
+/** Builds the package, unless nothing has changed since the last build. */
+export async function buildIfChanged(): Promise<void> {
+  const built = changed(join(DIST, 'package.json'));
+  const files = globSync(SOURCES, { cwd: ROOT });
+  if (files.every((file) => changed(join(ROOT, file)) < built)) return;
+  try {
+    await promisify(execFile)(process.execPath, ['scripts/build.ts'], { cwd: ROOT });
+  } catch (error) {
+    const { stdout = '', stderr = '' } = error as { stdout?: string; stderr?: string };
+    throw new Error(`this checkout does not build:\n${stdout}${stderr}`, { cause: error });
+  }
+}
+
+/** When a file was changed last; never, if it is not there. */
+function changed(file: string): number {
+  return statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? 0;
+}

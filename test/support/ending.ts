@@ -1,0 +1,7 @@
+/** For vitest's `setupFiles`. */
+import { afterAll } from 'vitest';
+import { Program } from '../../harness/process/program.ts';
+
+afterAll(() => {
+  Program.endAll();
+});

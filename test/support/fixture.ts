@@ -1,0 +1,150 @@
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { beforeAll, beforeEach, expect } from 'vitest';
+import type { Lease } from '../../src/protocol/lease.ts';
+import { applicationKubeconfig, kubeconfigFile, podOf } from '../../harness/cluster/application.ts';
+import type { PolicyRule } from '../../harness/cluster/objects.ts';
+import { sharedCluster } from '../../harness/cluster/shared.ts';
+import { LONG_TERM, LONG_TTL } from '../../harness/util/durations.ts';
+import { leasePath, readLease } from '../../harness/cluster/helpers.ts';
+import { Program, type Finished } from '../../harness/process/program.ts';
+
+/** What runs beside applications needs no more than they do. The others look and mend. */
+const OF_APPLICATIONS = new Set(['elect', 'exec', 'run', 'sidecar']);
+
+/** Replace the default durations of a command, unless the test sets one of these flags. */
+const LONG_DURATIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  exec: { '--ttl': LONG_TTL },
+  sidecar: { '--ttl': LONG_TTL },
+  server: { '--ttl': LONG_TTL },
+  elect: {
+    '--lease-duration': LONG_TERM.leaseDuration,
+    '--renew-deadline': LONG_TERM.renewDeadline,
+  },
+};
+
+type Fixture = Awaited<ReturnType<typeof createFixture>>;
+
+/** A namespace of its own, and the program in it. */
+async function createFixture() {
+  const cluster = await sharedCluster();
+  const namespace = await cluster.createNamespace();
+  const directory = await mkdtemp(join(tmpdir(), 'leasehold-cli-'));
+  const environment = { KUBECONFIG: cluster.kubeconfigPath };
+  const application = { KUBECONFIG: await applicationKubeconfig(cluster, namespace) };
+  let files = 0;
+
+  /** Starts a command in the namespace, unless the words name another one. */
+  const start = (...words: readonly string[]): Program => {
+    const [command = '', ...rest] = words;
+    const user = OF_APPLICATIONS.has(command) ? application : environment;
+    const durations = Object.entries(LONG_DURATIONS[command] ?? {});
+    const defaults = durations.some(([flag]) => rest.includes(flag)) ? [] : durations.flat();
+    // The command's own words begin after `--`: options go before that.
+    return Program.start([command, '-n', namespace, ...defaults, ...rest], user);
+  };
+  const run = (...words: readonly string[]): Promise<Finished> => start(...words).finished;
+
+  /** Starts a lock server on free ports, so that many tests can run at a time. */
+  const serve = (name: string, ...options: readonly string[]): Program => {
+    const ports = ['--port', '0', '--http-port', '0', '--advertise', '127.0.0.1'];
+    return start('server', name, ...ports, ...options);
+  };
+
+  /** A file with this text, such as a kubeconfig. */
+  const file = async (text: string): Promise<string> => {
+    files += 1;
+    const path = join(directory, `file-${String(files)}`);
+    await writeFile(path, text, { mode: 0o600 });
+    return path;
+  };
+
+  return {
+    ...{ cluster, namespace, directory, environment, start, run, serve, file },
+
+    /** The kubeconfig file of a user with these rules in the namespace, and nothing else. */
+    async user(name: string, rules: readonly PolicyRule[]): Promise<string> {
+      await cluster.grant(namespace, { kind: 'User', name }, rules);
+      const user = await cluster.clientCertificate(name);
+      return kubeconfigFile(cluster, `${namespace}.${name}`, user);
+    },
+
+    /** A Pod of the namespace whose ServiceAccount has these rights. */
+    async pod(
+      name: string,
+      serviceAccount: string,
+      rules: readonly PolicyRule[] = [],
+    ): ReturnType<typeof podOf> {
+      const subject = { kind: 'ServiceAccount', name: serviceAccount, namespace } as const;
+      if (rules.length > 0) await cluster.grant(namespace, subject, rules);
+      return podOf(cluster, namespace, name, serviceAccount);
+    },
+
+    /** What a command prints for programs. It has to end with this code. */
+    async json<T = Record<string, unknown>>(code: number, ...words: readonly string[]): Promise<T> {
+      const finished = await run(...words, '-o', 'json');
+      expect(finished, finished.errors).toMatchObject({ code });
+      return JSON.parse(finished.output) as T;
+    },
+
+    create: (lease: Pick<Lease, 'spec'> & { readonly metadata: object }): Promise<Lease> =>
+      cluster.expect<Lease>('POST', leasePath(namespace), lease),
+
+    /** Undefined when there is none. */
+    lease: (name: string): Promise<Lease | undefined> => readLease(cluster, namespace, name),
+
+    /** Fails when there is none. */
+    mustLease: (name: string): Promise<Lease> =>
+      cluster.expect<Lease>('GET', leasePath(namespace, name)),
+
+    async deleteLease(name: string): Promise<void> {
+      await cluster.expect('DELETE', leasePath(namespace, name));
+    },
+
+    /** How many wait for a lock. */
+    async waiters(lock: string): Promise<number> {
+      const { annotations = {} } = (await readLease(cluster, namespace, lock))?.metadata ?? {};
+      return Object.keys(annotations).filter((key) => key.startsWith('queue.')).length;
+    },
+
+    /** The reasons of the Events about a Lease. */
+    async eventsAbout(name: string): Promise<string[]> {
+      const { items } = await cluster.expect<{
+        items: { involvedObject: { name: string; kind: string }; reason: string }[];
+      }>('GET', `/api/v1/namespaces/${namespace}/events`);
+      return items
+        .filter(({ involvedObject: { kind, name: about } }) => kind === 'Lease' && about === name)
+        .map(({ reason }) => reason);
+    },
+
+    async remove(): Promise<void> {
+      await rm(directory, { recursive: true });
+      await cluster.deleteNamespace(namespace);
+      cluster.close();
+    },
+  };
+}
+
+/** A fixture for each test, so that none meets what another one has left. */
+export function useFixture(): () => Fixture {
+  return fixtureFrom(beforeEach);
+}
+
+/** One fixture for all tests of a file, which share what its `beforeAll` sets up. */
+export function useSharedFixture(): () => Fixture {
+  return fixtureFrom(beforeAll);
+}
+
+function fixtureFrom(hook: (setUp: () => Promise<unknown>) => void): () => Fixture {
+  let fixture: Fixture | undefined;
+  hook(async () => {
+    const created = await createFixture();
+    fixture = created;
+    return () => created.remove();
+  });
+  return () => {
+    if (!fixture) throw new Error('the fixture is there only after its hook has run');
+    return fixture;
+  };
+}

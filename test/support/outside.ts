@@ -1,0 +1,44 @@
+import { once } from 'node:events';
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import { request as ask } from 'node:https';
+import type { AddressInfo } from 'node:net';
+import type { ClusterAccess } from '../../harness/cluster/access.ts';
+import { PortForwarding } from '../../harness/cluster/port-forwarding.ts';
+
+/** A cluster as a laptop sees it: its Pods can only be reached through the API server. */
+export interface Outside extends AsyncDisposable {
+  readonly url: string;
+  readonly forwarding: PortForwarding;
+}
+
+/** Passes all requests on to the cluster, as its administrator, and forwards ports itself. */
+export async function outsideOf(cluster: ClusterAccess): Promise<Outside> {
+  const pass = (request: IncomingMessage, response: ServerResponse): void => {
+    const { method, headers } = request;
+    const onward = ask(new URL(request.url ?? '', cluster.url), {
+      ...{ method, ca: cluster.ca, agent: false },
+      headers: { ...headers, authorization: `Bearer ${cluster.adminToken}` },
+    });
+    onward.on('response', (answer) => {
+      response.writeHead(answer.statusCode ?? 0, answer.headers);
+      answer.pipe(response);
+    });
+    onward.on('error', () => response.destroy());
+    response.on('close', () => onward.destroy());
+    request.pipe(onward);
+  };
+  const server = createServer(pass);
+  const forwarding = new PortForwarding(server);
+  server.listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  return {
+    url: `http://127.0.0.1:${String((server.address() as AddressInfo).port)}`,
+    forwarding,
+    async [Symbol.asyncDispose]() {
+      forwarding.cut();
+      server.closeAllConnections();
+      server.close();
+      await once(server, 'close');
+    },
+  };
+}
