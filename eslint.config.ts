@@ -45,7 +45,11 @@ function after(order: readonly string[], name: string): string[] {
 
 function sublayers(layer: string, order: readonly string[]): Config[] {
   return order.map((name) =>
-    restrictImports(`src/${layer}/${name}`, [...after(order, name), ...after(LAYERS, layer), ...TOOLS]),
+    restrictImports(`src/${layer}/${name}`, [
+      ...after(order, name),
+      ...after(LAYERS, layer),
+      ...TOOLS,
+    ]),
   );
 }
 
@@ -96,7 +100,10 @@ export default defineConfig(
   {
     files: ['src/**/*.ts'],
     // These are programs of their own; the other code also runs in tests with jsdom.
-    ignores: ['src/{admin,cli,cli-runtime,dashboard,operator,sidecar,supervisor}/**', 'src/util/errors.ts'],
+    ignores: [
+      'src/{admin,cli,cli-runtime,dashboard,operator,sidecar,supervisor}/**',
+      'src/util/errors.ts',
+    ],
     rules: {
       'no-restricted-globals': [
         'error',

@@ -109,7 +109,10 @@ export default defineConfig({
       },
       {
         name: 'cluster',
-        include: ['test/{cluster,integration/any-server}/**/*.test.ts', 'test/integration/examples/{plays*,run}.test.ts'],
+        include: [
+          'test/{cluster,integration/any-server}/**/*.test.ts',
+          'test/integration/examples/{plays*,run}.test.ts',
+        ],
         exclude: [
           TIMING,
           CHAOS,
@@ -122,7 +125,9 @@ export default defineConfig({
       ...COMMITS.map((commit) => ({
         name: `compatibility-${commit}`,
         include: ['test/release/compatibility/**/*.test.ts'],
-        exclude: RELEASES[commit].without.map((name) => `test/release/compatibility/${name}.test.ts`),
+        exclude: RELEASES[commit].without.map(
+          (name) => `test/release/compatibility/${name}.test.ts`,
+        ),
         globalSetup: ['test/release/compatibility/builds.ts'],
         env: { LEASEHOLD_RELEASE: commit },
         ...ioBound,

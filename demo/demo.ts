@@ -84,10 +84,16 @@ class Demo implements Stage, WorkersObserver {
     this.#cluster = cluster;
     const parts = { cluster, care, observer: this };
     this.#workers = new Workers(parts, {
-      ...{ kind: 'worker', count: WORKERS, ttlSeconds: TTL_SECONDS, seed },
+      kind: 'worker',
+      count: WORKERS,
+      ttlSeconds: TTL_SECONDS,
+      seed,
     });
     this.#servers = new Workers(parts, {
-      ...{ kind: 'lock-server', count: SERVERS, ttlSeconds: SERVER_TTL_SECONDS, seed },
+      kind: 'lock-server',
+      count: SERVERS,
+      ttlSeconds: SERVER_TTL_SECONDS,
+      seed,
     });
     const gapMs = Math.min(4_000, seconds * 100);
     this.#story = new Story(this, new SeededRandom(seed), gapMs);

@@ -1,4 +1,10 @@
-import type { Card, Group, Happening, Panel, PanelButton } from '../src/dashboard/shared/messages.ts';
+import type {
+  Card,
+  Group,
+  Happening,
+  Panel,
+  PanelButton,
+} from '../src/dashboard/shared/messages.ts';
 import type { Board, WorkerRow } from './board.ts';
 import { counted, durationText, type DemoEvent } from './events.ts';
 
@@ -110,7 +116,9 @@ function accountGroup({ account: { deposits, token } }: Board): Group {
     text: 'It refuses each write with a lower token than the last one it has accepted.',
     cards: [
       {
-        ...{ name: 'last accepted token', tone: 'quiet', state: '' },
+        name: 'last accepted token',
+        tone: 'quiet',
+        state: '',
         figure: numberText(token),
         text: counted(deposits, 'deposit', 'deposits'),
         buttons: [],
@@ -125,7 +133,9 @@ function serverGroup({ orders: { turns, servers } }: Board): Group {
     title: 'Lock servers',
     text: `The workers also lock orders: ${times}. If one server is killed, the other one takes over.`,
     cards: servers.map(({ name, state }) => ({
-      ...{ name, figure: '', text: '' },
+      name,
+      figure: '',
+      text: '',
       tone: state === 'dead' ? 'bad' : 'quiet',
       state: state === 'dead' ? 'killed' : state === 'starting' ? 'starts' : 'serves',
       buttons: [{ label: 'Kill', act: `kill ${name}`, isDisabled: state !== 'running' }],

@@ -2,7 +2,15 @@
  * Builds the package into `dist`, or into the directory given: library and commands in CommonJS, which every loader,
  * bundler and test runner reads, together with the packages that they use.
  */
-import { chmodSync, cpSync, globSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  cpSync,
+  globSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { isBuiltin } from 'node:module';
 import { join, resolve } from 'node:path';
 import { rolldown, type OutputChunk, type Plugin } from 'rolldown';
@@ -38,9 +46,19 @@ const commands = {
  * V8 needs to parse the largest file: 1.5 MiB less than with one file for all.
  */
 const parts = [
-  ...['util', 'protocol', 'kube', 'session'],
-  ...['lock', 'election', 'group', 'shards', 'schedule', 'state'],
-  ...['lock-server', 'inspect', 'client'],
+  'util',
+  'protocol',
+  'kube',
+  'session',
+  'lock',
+  'election',
+  'group',
+  'shards',
+  'schedule',
+  'state',
+  'lock-server',
+  'inspect',
+  'client',
 ].map((name) => ({
   name,
   // Kubeconfig support is only needed outside of a Pod, and is loaded on demand.
@@ -187,7 +205,9 @@ function credit(chunks: readonly OutputChunk[]): void {
   writeFileSync(join(directory, 'LICENSES.txt'), licences.join(`\n${'-'.repeat(80)}\n\n`));
   const components = packages.map(({ name, version, license }) => ({
     type: 'library',
-    ...{ name, version, purl: `pkg:npm/${name.replace('@', '%40')}@${version}` },
+    name,
+    version,
+    purl: `pkg:npm/${name.replace('@', '%40')}@${version}`,
     licenses: [{ license: { id: license } }],
   }));
   const list = { bomFormat: 'CycloneDX', specVersion: '1.5', version: 1, components };

@@ -7,7 +7,11 @@ import { existsSync, globSync, readFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 
 const PAGES = [
-  ...['README.md', 'CONTRIBUTING.md', 'CHANGELOG.md', 'SECURITY.md', join('src', 'README.md')],
+  'README.md',
+  'CONTRIBUTING.md',
+  'CHANGELOG.md',
+  'SECURITY.md',
+  join('src', 'README.md'),
   join('charts', 'leasehold', 'README.md'),
   ...globSync('{docs,examples}/**/*.md'),
   ...globSync('clients/*/README.md'),

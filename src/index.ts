@@ -3,7 +3,13 @@ export { connect } from './client/connect.ts';
 export type { ConnectOptions } from './client/options.ts';
 export type { KubeConfigLike } from './kube/config/kubeconfig-like.ts';
 export { Leasehold } from './client/leasehold.ts';
-export type { Lock, LockOptions, AcquireOptions, TryOptions, ReleaseRequest } from './primitives/lock/lock.ts';
+export type {
+  Lock,
+  LockOptions,
+  AcquireOptions,
+  TryOptions,
+  ReleaseRequest,
+} from './primitives/lock/lock.ts';
 export type { Held } from './primitives/lock/held.ts';
 export type { DetectDeadlock } from './primitives/lock/until-held.ts';
 export type { ReadWriteLock } from './primitives/lock/read-write-lock.ts';
@@ -18,7 +24,11 @@ export type { HeldAll } from './primitives/lock/held-all.ts';
 export type { Status, StatusEntry, StatusOptions } from './protocol/status.ts';
 export type { LockServer } from './lock-server/client/lock-server.ts';
 export type { Election } from './primitives/election/election.ts';
-export type { ElectionOptions, StandOptions, CampaignOptions } from './primitives/election/options.ts';
+export type {
+  ElectionOptions,
+  StandOptions,
+  CampaignOptions,
+} from './primitives/election/options.ts';
 export type { Leadership } from './primitives/election/term.ts';
 export type { Leader } from './primitives/election/observe.ts';
 export type { Candidate } from './protocol/candidates.ts';

@@ -29,7 +29,9 @@ export async function free(site: Site): Promise<Figure[]> {
   await using _ = redis;
   const ours = await single.worker('free-worker.ts');
   const ofPair = await pair.worker('free-worker.ts');
-  const theirs = startClient(redis, '../lock-server/redis-free-worker.ts', { PEER_AUTHORITY: authority });
+  const theirs = startClient(redis, '../lock-server/redis-free-worker.ts', {
+    PEER_AUTHORITY: authority,
+  });
   const [plain, plainPair] = [await plainClient(site, 1), await plainClient(site, 2)];
   const contestants = [ours, ofPair, theirs, plain, plainPair];
   const samples = new Map<Worker, Samples>(

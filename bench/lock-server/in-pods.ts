@@ -28,16 +28,22 @@ interface Death {
 /** Each Pod has them once, as supervisor and kubelet delay a server that ends again and again. */
 const deaths: readonly Death[] = [
   {
-    ...{ name: 'serverProcess', meaning: 'SIGKILL of its process', atMost: 300 },
+    name: 'serverProcess',
+    meaning: 'SIGKILL of its process',
+    atMost: 300,
     // The init has started the supervisor, and that the server.
     happen: (_world, _pod, init) => void process.kill(childOf(childOf(init)), 'SIGKILL'),
   },
   {
-    ...{ name: 'serverContainer', meaning: 'SIGKILL of its whole container', atMost: 2_000 },
+    name: 'serverContainer',
+    meaning: 'SIGKILL of its whole container',
+    atMost: 2_000,
     happen: (_world, _pod, init) => void process.kill(init, 'SIGKILL'),
   },
   {
-    ...{ name: 'serverPod', meaning: 'a deletion of its Pod by force', atMost: 2_000 },
+    name: 'serverPod',
+    meaning: 'a deletion of its Pod by force',
+    atMost: 2_000,
     async happen(world, pod) {
       await world.deletePodByForce(pod);
       await world.story.untilEnded([pod]);
@@ -70,7 +76,9 @@ export async function serverDeaths(world: World, rounds: number): Promise<Figure
       const all = waits[kind] ?? [];
       const each = all.map((ms) => ms.toFixed(0)).join(', ');
       return {
-        ...{ name: `${name}Ms`, value: median(all), atMost },
+        name: `${name}Ms`,
+        value: median(all),
+        atMost,
         meaning: `longest wait for a free lock after ${meaning}, worst ${Math.max(...all).toFixed(0)}: ${each}`,
       };
     }),

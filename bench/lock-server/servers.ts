@@ -54,7 +54,12 @@ export class Servers implements AsyncDisposable {
       command: 'env',
       arguments: [
         ...['-i', ...environment.map(([name, value]) => `${name}=${value}`)],
-        ...['node', ...inPodArguments, program, 'server', this.#name, ...flags],
+        'node',
+        ...inPodArguments,
+        program,
+        'server',
+        this.#name,
+        ...flags,
       ],
     });
     const { stderr } = server.child;

@@ -95,7 +95,9 @@ async function startSentinel(master: number): Promise<PeerServer> {
   const [directory, port] = [await peerDirectory(), await freePort()];
   const file = join(directory, 'sentinel.conf');
   const lines = [
-    ...[`port ${String(port)}`, 'bind 127.0.0.1', `dir ${directory}`],
+    `port ${String(port)}`,
+    'bind 127.0.0.1',
+    `dir ${directory}`,
     `sentinel monitor ${NAME} 127.0.0.1 ${String(master)} 2`,
     `sentinel down-after-milliseconds ${NAME} 5000`,
     `sentinel failover-timeout ${NAME} 60000`,

@@ -30,7 +30,9 @@ async function memory(site: Site): Promise<Figure[]> {
   });
   const released = await sidecar.resident();
   const figure = (name: string, value: number, when: string): Figure => ({
-    ...{ name, value, atMost: mostMiB },
+    name,
+    value,
+    atMost: mostMiB,
     meaning: `resident memory of the sidecar ${when}`,
   });
   return [

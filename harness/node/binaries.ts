@@ -1,5 +1,10 @@
 import { join } from 'node:path';
-import { cacheRoot, findKubectl, findKubernetesProgram, pinnedVersion } from '../cluster/binaries.ts';
+import {
+  cacheRoot,
+  findKubectl,
+  findKubernetesProgram,
+  pinnedVersion,
+} from '../cluster/binaries.ts';
 import { buildOnce } from '../cluster/go-build.ts';
 
 /** What runs a node, beyond the API server and etcd: paths of programs. */

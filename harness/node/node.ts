@@ -60,7 +60,12 @@ export async function startNode(options: { readonly port?: number } = {}): Promi
   const controlPlane = new ControlPlane(cluster, machine, binaries, directory);
   parts.defer(() => controlPlane.end());
   const kubelet = await startKubelet({
-    ...{ machine, controlPlane, containerd, cgroups, nodeName, directory },
+    machine,
+    controlPlane,
+    containerd,
+    cgroups,
+    nodeName,
+    directory,
     binary: binaries.kubelet,
   });
   await controlPlane.startControllerManager();
@@ -69,7 +74,9 @@ export async function startNode(options: { readonly port?: number } = {}): Promi
   await eventually('the node to be ready', () => isReady(cluster));
   const running = parts.move();
   return {
-    ...{ cluster, directory, kubelet },
+    cluster,
+    directory,
+    kubelet,
     podLogs: join(directory, 'kubelet/logs'),
     importImage: (archive) => containerd.importImage(archive),
     stop: () => running.disposeAsync(),

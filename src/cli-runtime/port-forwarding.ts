@@ -4,12 +4,7 @@ import { textOf } from '../util/errors.ts';
 import type { Cluster } from '../kube/cluster.ts';
 import { errorOf } from '../kube/status-error.ts';
 import { parseAddress } from '../lock-server/server/address.ts';
-import type {
-  Channel,
-  ChannelListener,
-  Endpoint,
-  Network,
-} from '../lock-server/server/network.ts';
+import type { Channel, ChannelListener, Endpoint, Network } from '../lock-server/server/network.ts';
 import { dial, tlsNetwork } from '../lock-server/server/tls-network.ts';
 import { podOf } from './pod-of.ts';
 

@@ -18,8 +18,20 @@ import { addWatchCommand } from './commands/watch-command.ts';
 
 /** In the order of `--help`. They load large modules only when they run, so that `--help` is fast. */
 export const COMMANDS: readonly ((program: Command) => void)[] = [
-  ...[addExecCommand, addElectCommand, addRunCommand, addLsCommand, addDescribeCommand],
-  ...[addWatchCommand, addRepairCommands, addFenceCommand, addDoctorCommand, addDashboardCommand],
-  ...[addServerCommand, addSidecarCommand, addProbeCommand, addOperatorCommand, addDevCommand],
+  addExecCommand,
+  addElectCommand,
+  addRunCommand,
+  addLsCommand,
+  addDescribeCommand,
+  addWatchCommand,
+  addRepairCommands,
+  addFenceCommand,
+  addDoctorCommand,
+  addDashboardCommand,
+  addServerCommand,
+  addSidecarCommand,
+  addProbeCommand,
+  addOperatorCommand,
+  addDevCommand,
   addCompletionCommand,
 ];

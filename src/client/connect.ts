@@ -91,8 +91,15 @@ export async function connectTo(
       transport,
       { clock, random: Math.random, observe },
       {
-        ...{ namespace, identity, ttl, restAfter, isPermitted, onElection, untilAllClosed },
-        ...{ principal: new Principal(claims?.uid), announcer: announcement },
+        namespace,
+        identity,
+        ttl,
+        restAfter,
+        isPermitted,
+        onElection,
+        untilAllClosed,
+        principal: new Principal(claims?.uid),
+        announcer: announcement,
         ...(networkOf ? { network: networkOf(cluster) } : {}),
       },
       () => {

@@ -1,7 +1,11 @@
 import { Barrier, type BarrierOptions } from '../primitives/state/barrier.ts';
 import { Counter } from '../primitives/state/counter.ts';
 import { Election } from '../primitives/election/election.ts';
-import type { CampaignOptions, ElectionOptions, StandOptions } from '../primitives/election/options.ts';
+import type {
+  CampaignOptions,
+  ElectionOptions,
+  StandOptions,
+} from '../primitives/election/options.ts';
 import { Group, type JoinOptions } from '../primitives/group/group.ts';
 import { Latch, type LatchOptions } from '../primitives/state/latch.ts';
 import { LockAll } from '../primitives/lock/lock-all.ts';
@@ -32,7 +36,10 @@ const WAIT: Names<WaitOptions> = { timeout: true, signal: true };
 const TRY: Names<TryOptions> = { signal: true, reentrant: true, atMost: true, metadata: true };
 const ACQUIRE: Names<AcquireOptions> = { ...TRY, timeout: true, detectDeadlock: true };
 const TRY_PERMITS: Names<TryPermitOptions> = {
-  ...{ permits: true, signal: true, atMost: true, metadata: true },
+  permits: true,
+  signal: true,
+  atMost: true,
+  metadata: true,
 };
 const PERMITS: Names<PermitOptions> = { ...TRY_PERMITS, timeout: true, detectDeadlock: true };
 const RELEASE: Names<ReleaseRequest> = { reason: true };
@@ -44,22 +51,44 @@ const LOCK: Names<LockOptions> = { lockDelay: true };
 /** Options of the package's functions and of the client's methods. */
 const FUNCTIONS = {
   connect: {
-    ...{ kubeconfig: true, context: true, namespace: true, identity: true, ttl: true },
-    ...{ logger: true, onEvent: true, checkPermissions: true, connectTimeout: true },
-    ...{ releaseOnSignals: true, releaseOnSigterm: true, restAfter: true },
+    kubeconfig: true,
+    context: true,
+    namespace: true,
+    identity: true,
+    ttl: true,
+    logger: true,
+    onEvent: true,
+    checkPermissions: true,
+    connectTimeout: true,
+    releaseOnSignals: true,
+    releaseOnSigterm: true,
+    restAfter: true,
   } satisfies Names<ConnectOptions>,
   lock: LOCK,
   readWriteLock: LOCK,
   lockAll: LOCK,
   semaphore: { permits: true, lockDelay: true } satisfies Names<SemaphoreOptions>,
   election: {
-    ...{ leaseDuration: true, renewDeadline: true, retryPeriod: true, identity: true },
-    ...{ leaderLabel: true, priority: true, preemptAfter: true, standFor: true },
-    ...{ health: true, healthTimeout: true },
+    leaseDuration: true,
+    renewDeadline: true,
+    retryPeriod: true,
+    identity: true,
+    leaderLabel: true,
+    priority: true,
+    preemptAfter: true,
+    standFor: true,
+    health: true,
+    healthTimeout: true,
   } satisfies Names<ElectionOptions>,
   job: {
-    ...{ every: true, cron: true, timeZone: true, atMost: true, atLeast: true, catchUp: true },
-    ...{ retries: true, backoff: true },
+    every: true,
+    cron: true,
+    timeZone: true,
+    atMost: true,
+    atLeast: true,
+    catchUp: true,
+    retries: true,
+    backoff: true,
   } satisfies Names<OnceOptions>,
   shards: { count: true } satisfies Names<ShardsOptions>,
   latch: { count: true } satisfies Names<LatchOptions>,
@@ -75,7 +104,11 @@ const METHODS = new Map([
   methodsOf(Semaphore, 'a semaphore', holding(PERMITS, TRY_PERMITS)),
   methodsOf(Election, 'an election', { run: STAND, acquire: STAND, observe: SIGNAL }),
   methodsOf(ScheduledJob, 'a job', {
-    ...{ run: SIGNAL, tryRun: SIGNAL, pause: PAUSE, resume: SIGNAL, trigger: SIGNAL },
+    run: SIGNAL,
+    tryRun: SIGNAL,
+    pause: PAUSE,
+    resume: SIGNAL,
+    trigger: SIGNAL,
   }),
   methodsOf(Shards, 'shards', { run: SIGNAL }),
   methodsOf(Group, 'a group', { join: JOIN, members: SIGNAL, observe: SIGNAL }),

@@ -202,7 +202,11 @@ export class Leasehold implements AsyncDisposable {
     const { parts, works, status } = this.#context;
     const group = (members: string): Group => this.#groups.group(members);
     const service = new Service(name, {
-      ...{ sessions: this.#clientSessions, parts, works, status, group },
+      sessions: this.#clientSessions,
+      parts,
+      works,
+      status,
+      group,
       network: this.#network,
     });
     clients += 1;

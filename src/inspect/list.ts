@@ -1,7 +1,12 @@
 import type { Clock, Random } from '../util/clock.ts';
 import { CollectionWatch, type CollectionListener } from '../kube/informer/collection-watch.ts';
 import type { Requests } from '../kube/transport/transport.ts';
-import { collectionPath, collectLeases, listError, type ListScope } from '../kube/lease/lease-list.ts';
+import {
+  collectionPath,
+  collectLeases,
+  listError,
+  type ListScope,
+} from '../kube/lease/lease-list.ts';
 import { asLease } from '../kube/lease/lease-shape.ts';
 import { factsOf, type Facts } from './facts.ts';
 import { Snapshot } from './snapshot.ts';

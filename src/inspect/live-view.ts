@@ -27,8 +27,12 @@ const MAX_READS_PER_TICK = 50;
 
 /** Makes `CollectionWatch` list again. */
 const EXPIRED: Refused = {
-  ...{ kind: 'refused', status: GONE, reason: 'Expired', message: 'the watch has fallen behind' },
-  ...{ causes: [], retryAfter: undefined },
+  kind: 'refused',
+  status: GONE,
+  reason: 'Expired',
+  message: 'the watch has fallen behind',
+  causes: [],
+  retryAfter: undefined,
 };
 
 interface Deps {

@@ -102,7 +102,10 @@ export function factsOfServed(
   const asked = holders.filter((entry) => entry.asked !== null);
   return {
     kind: 'lock',
-    ...{ namespace, name, lease: '', uid: '' },
+    namespace,
+    name,
+    lease: '',
+    uid: '',
     holders: holders.map(entryOf),
     queue: queue.map(entryOf),
     unreadableHolders: [],

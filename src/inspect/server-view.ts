@@ -41,7 +41,10 @@ export function serverView({ namespace, name, lease }: ServerFacts, snapshot: Sn
     const { session, sessionState, process, pod, metadata } = member;
     const address = metadata?.address;
     return {
-      ...{ session, sessionState, process, pod },
+      session,
+      sessionState,
+      process,
+      pod,
       address: typeof address === 'string' ? address : null,
       parts: owners.filter((owner) => owner?.session === session).length,
     };
@@ -50,7 +53,9 @@ export function serverView({ namespace, name, lease }: ServerFacts, snapshot: Sn
   const missing = partsWithoutServer.length;
   return {
     kind: 'LockServer',
-    ...{ namespace, name, lease },
+    namespace,
+    name,
+    lease,
     state: missing === 0 ? 'serving' : missing < PARTITIONS ? 'partial' : 'down',
     servers,
     parts: PARTITIONS,

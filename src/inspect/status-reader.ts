@@ -19,8 +19,15 @@ const AT_ONCE = 8;
 const MOST_WAITERS = 100;
 
 const UNKNOWN: StatusEntry = {
-  ...{ process: null, pod: null, session: null, since: null, remainingSeconds: null },
-  ...{ mode: null, permits: null, fence: null, metadata: null },
+  process: null,
+  pod: null,
+  session: null,
+  since: null,
+  remainingSeconds: null,
+  mode: null,
+  permits: null,
+  fence: null,
+  metadata: null,
 };
 
 interface ReadingParts {
@@ -200,7 +207,10 @@ function partsOf(view: View) {
         holders:
           process === null ? [] : [{ ...UNKNOWN, process, since, remainingSeconds, metadata }],
         queue: others.map(({ identity, session, pod, sessionRemainingSeconds }) => ({
-          ...{ ...UNKNOWN, process: identity, session, pod },
+          ...UNKNOWN,
+          process: identity,
+          session,
+          pod,
           remainingSeconds: sessionRemainingSeconds,
         })),
       };

@@ -181,7 +181,9 @@ export class LeaderLabels {
       query: { fieldManager: LABELLER },
       body: {
         metadata: {
-          ...{ uid, resourceVersion, labels: { [LEADER_LABEL]: value ?? null } },
+          uid,
+          resourceVersion,
+          labels: { [LEADER_LABEL]: value ?? null },
           annotations: costOf(pod, value !== undefined),
         },
       },

@@ -58,7 +58,9 @@ export class LedElections extends Mirror<LedElection> {
     const holder = lease.spec?.holderIdentity ?? '';
     const now = this.#parts.clock.now();
     return {
-      ...{ namespace, name, holder },
+      namespace,
+      name,
+      holder,
       principal: annotations[HOLDER_PRINCIPAL_ANNOTATION],
       beat: `${uid} ${holder} ${lease.spec?.renewTime ?? ''}`,
       duration: statedDuration(lease, FALLBACK_SECONDS),

@@ -41,7 +41,9 @@ export function indexedLock(lease: Lease): IndexedLock | undefined {
   const record = recordIn(lease);
   if (!record || typeof namespace !== 'string' || typeof name !== 'string') return undefined;
   return {
-    ...{ namespace, name, uid },
+    namespace,
+    name,
+    uid,
     holders: record.holders.map(indexed),
     queue: record.queue.map(indexed),
     isUnreadable: record.unreadableHolders.length > 0,

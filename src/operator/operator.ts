@@ -88,7 +88,14 @@ export class Operator {
       if (this.#isSynced) this.turnover.changed(before, after, isAfterGap);
     });
     this.#context = {
-      ...{ requests, apiOf, clock, random, patterns, pods, index, report },
+      requests,
+      apiOf,
+      clock,
+      random,
+      patterns,
+      pods,
+      index,
+      report,
       namespaces: parts.namespaces ?? [undefined],
       turnover: this.turnover,
       stuck: this.stuck,

@@ -36,7 +36,11 @@ export function firstTry(
   if (tick <= (lastTick(record) ?? -Infinity)) return undefined;
   const began = lastBegan(record);
   return {
-    ...{ tick, tryNumber: 1, retries: plan.retries, firstBegan: undefined, request: undefined },
+    tick,
+    tryNumber: 1,
+    retries: plan.retries,
+    firstBegan: undefined,
+    request: undefined,
     // The clock of the process that began it may be ahead.
     notBefore:
       plan.atLeast === 0 || began === undefined ? -Infinity : Math.min(began, now) + plan.atLeast,
@@ -71,8 +75,14 @@ export function nextTry(record: Tried, plan: Plan): Occasion | undefined {
   const notBefore = Math.max(over + pause, began + plan.atLeast, tick);
   if (notBefore >= until) return undefined;
   return {
-    ...{ tick, tryNumber: tryNumber + 1, retries, firstBegan, request },
-    ...{ notBefore, until, ends },
+    tick,
+    tryNumber: tryNumber + 1,
+    retries,
+    firstBegan,
+    request,
+    notBefore,
+    until,
+    ends,
   };
 }
 
@@ -86,8 +96,13 @@ export function requestedRun(
   if (!request || now - request.at > LATE_MS) return undefined;
   const notBefore = (lastTick(record) ?? -Infinity) + 1;
   return {
-    ...{ tick: Math.floor(Math.max(now, notBefore)), tryNumber: 1, retries: plan.retries },
-    ...{ firstBegan: undefined, request: request.id },
-    ...{ notBefore, until: request.at + LATE_MS, ends: Infinity },
+    tick: Math.floor(Math.max(now, notBefore)),
+    tryNumber: 1,
+    retries: plan.retries,
+    firstBegan: undefined,
+    request: request.id,
+    notBefore,
+    until: request.at + LATE_MS,
+    ends: Infinity,
   };
 }

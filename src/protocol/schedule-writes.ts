@@ -113,7 +113,12 @@ function changed(
 function planText(plan: Plan): string {
   const { every, cron, timeZone, atMost, atLeast, catchUp, retries, backoff } = plan;
   return json({
-    ...{ everyMs: every, cron, timeZone, atMostMs: atMost, atLeastMs: atLeast, catchUp },
+    everyMs: every,
+    cron,
+    timeZone,
+    atMostMs: atMost,
+    atLeastMs: atLeast,
+    catchUp,
     ...(retries === 0 ? {} : { retries, backoffMs: backoff }),
   });
 }
@@ -121,8 +126,15 @@ function planText(plan: Plan): string {
 function runText(run: RunEntry): string {
   const { id, session, sessionUid, ttl, process, tick, began, atMost, fence } = run;
   return json({
-    ...{ attempt: id, session, uid: sessionUid, ttl, process },
-    ...{ tick: rfc3339(tick), began: rfc3339(began), atMostMs: atMost, fence: String(fence) },
+    attempt: id,
+    session,
+    uid: sessionUid,
+    ttl,
+    process,
+    tick: rfc3339(tick),
+    began: rfc3339(began),
+    atMostMs: atMost,
+    fence: String(fence),
     ...tryFields(run),
   });
 }
@@ -130,9 +142,13 @@ function runText(run: RunEntry): string {
 function lastFields(last: LastRun): Fields {
   const { tick, began, ended, process, session, outcome, message } = last;
   return {
-    ...{ tick: rfc3339(tick), began: rfc3339(began) },
+    tick: rfc3339(tick),
+    began: rfc3339(began),
     ended: maybeMoment(ended),
-    ...{ process, session, outcome, message },
+    process,
+    session,
+    outcome,
+    message,
     ...tryFields(last),
   };
 }

@@ -262,15 +262,18 @@ export function entryOf(
 ): Entry {
   const { id, session, sessionUid, ttl, fence, began } = run;
   return {
-    ...{ id, session, sessionUid, ttl, fence, since: began },
-    ...{
-      version: FORMAT,
-      mode: 'exclusive',
-      weight: 1,
-      of: undefined,
-      lockDelay: 0,
-      seen: undefined,
-      text: '',
-    },
+    id,
+    session,
+    sessionUid,
+    ttl,
+    fence,
+    since: began,
+    version: FORMAT,
+    mode: 'exclusive',
+    weight: 1,
+    of: undefined,
+    lockDelay: 0,
+    seen: undefined,
+    text: '',
   };
 }

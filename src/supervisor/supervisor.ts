@@ -269,12 +269,17 @@ function memoryOf(leases: readonly Lease[]): Requests {
 
 function lockOf(now: string): Lease {
   const entryOf = (session: string): Parameters<typeof formatEntry>[0] => ({
-    ...{ session, sessionUid: `uid-of-${session}`, ttl: SESSION.ttl, mode: 'exclusive' },
+    session,
+    sessionUid: `uid-of-${session}`,
+    ttl: SESSION.ttl,
+    mode: 'exclusive',
     since: now,
   });
   return {
     metadata: {
-      ...{ name: LOCK, uid: 'uid-of-lock', resourceVersion: '1' },
+      name: LOCK,
+      uid: 'uid-of-lock',
+      resourceVersion: '1',
       labels: { [ROLE_LABEL]: 'lock' },
       annotations: {
         [`${HOLDER_PREFIX}0-1`]: formatEntry(entryOf(SESSION.name)),

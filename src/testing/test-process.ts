@@ -55,7 +55,9 @@ export class TestProcess {
       this.#requests,
       { clock: this.#host, random: Math.random, observe },
       {
-        ...{ namespace, identity: { name, owner: undefined }, ttl: ttlSeconds(ttl, 'ttl') },
+        namespace,
+        identity: { name, owner: undefined },
+        ttl: ttlSeconds(ttl, 'ttl'),
         network: network.of(this.#host),
       },
       () => undefined,

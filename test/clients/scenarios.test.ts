@@ -5,7 +5,14 @@ import { onlyIf } from '../support/conditions.ts';
 import { LARGE_VERSION } from '../../harness/cluster/large-version.ts';
 import { startFake, startReal, type Backend } from './backend.ts';
 import { Cluster, type Sidecar } from './cluster.ts';
-import { APIS, fenceOf, unique, type Arguments, type Driver, type Response } from '../../harness/clients/driver.ts';
+import {
+  APIS,
+  fenceOf,
+  unique,
+  type Arguments,
+  type Driver,
+  type Response,
+} from '../../harness/clients/driver.ts';
 
 /** Durations that a busy machine does not exhaust. */
 const [wait, hold] = [200_000, 200_000];

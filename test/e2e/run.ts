@@ -110,7 +110,9 @@ async function main(directory: string): Promise<void> {
     : { ...(await start(directory, ends)), kubectl: await findKubectl() };
   const path = join(directory, 'surroundings.json');
   await writeFile(path, JSON.stringify(surroundings));
-  process.exitCode = interrupted.aborted ? 1 : await runSuite(path, surroundings.node !== undefined);
+  process.exitCode = interrupted.aborted
+    ? 1
+    : await runSuite(path, surroundings.node !== undefined);
 }
 
 const directory = await mkdtemp(join(tmpdir(), 'leasehold-e2e-'));

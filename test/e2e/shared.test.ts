@@ -117,35 +117,38 @@ test('Python programs with sidecars share a lock with Node, through a rolling up
 });
 
 // Only the local node has the image with the drivers.
-onlyIf(clients !== undefined).test('Python, Go, Java and Node share one lock and one job through a rolling update', async () => {
-  const { story } = world();
-  for (const language of LANGUAGES) {
-    await deploy(language, 1, {
-      image: clients,
-      command: [`/drivers/${language}/driver`, 'share'],
-    });
-  }
-  await world().runDeployment('node', 'share', 1);
-  const deployments = [...LANGUAGES, 'node'];
-  const untilAllHaveWorked = async (except: readonly string[]): Promise<void> => {
-    for (const name of deployments) {
-      for (const event of ['held', 'ran']) {
-        await story.until(
-          `"${event}" from ${name}`,
-          (line) =>
-            line.event === event && line.pod.startsWith(`${name}-`) && !except.includes(line.pod),
-        );
-      }
+onlyIf(clients !== undefined).test(
+  'Python, Go, Java and Node share one lock and one job through a rolling update',
+  async () => {
+    const { story } = world();
+    for (const language of LANGUAGES) {
+      await deploy(language, 1, {
+        image: clients,
+        command: [`/drivers/${language}/driver`, 'share'],
+      });
     }
-  };
-  await untilAllHaveWorked([]);
+    await world().runDeployment('node', 'share', 1);
+    const deployments = [...LANGUAGES, 'node'];
+    const untilAllHaveWorked = async (except: readonly string[]): Promise<void> => {
+      for (const name of deployments) {
+        for (const event of ['held', 'ran']) {
+          await story.until(
+            `"${event}" from ${name}`,
+            (line) =>
+              line.event === event && line.pod.startsWith(`${name}-`) && !except.includes(line.pod),
+          );
+        }
+      }
+    };
+    await untilAllHaveWorked([]);
 
-  const oldPods = (await Promise.all(deployments.map((name) => world().pods(name)))).flat();
-  await Promise.all(deployments.map((name) => rollOut(world(), name, 1)));
-  await story.untilEnded(oldPods);
-  await untilAllHaveWorked(oldPods);
+    const oldPods = (await Promise.all(deployments.map((name) => world().pods(name)))).flat();
+    await Promise.all(deployments.map((name) => rollOut(world(), name, 1)));
+    await story.untilEnded(oldPods);
+    await untilAllHaveWorked(oldPods);
 
-  await expectNoOverlap();
-  const ticks = story.told('ran').map(({ tick }) => tick);
-  expect(ticks).toEqual([...new Set(ticks)]);
-});
+    await expectNoOverlap();
+    const ticks = story.told('ran').map(({ tick }) => tick);
+    expect(ticks).toEqual([...new Set(ticks)]);
+  },
+);

@@ -61,7 +61,14 @@ async function createFixture() {
   };
 
   return {
-    ...{ cluster, namespace, directory, environment, start, run, serve, file },
+    cluster,
+    namespace,
+    directory,
+    environment,
+    start,
+    run,
+    serve,
+    file,
 
     /** The kubeconfig file of a user with these rules in the namespace, and nothing else. */
     async user(name: string, rules: readonly PolicyRule[]): Promise<string> {

@@ -16,7 +16,9 @@ export async function outsideOf(cluster: ClusterAccess): Promise<Outside> {
   const pass = (request: IncomingMessage, response: ServerResponse): void => {
     const { method, headers } = request;
     const onward = ask(new URL(request.url ?? '', cluster.url), {
-      ...{ method, ca: cluster.ca, agent: false },
+      method,
+      ca: cluster.ca,
+      agent: false,
       headers: { ...headers, authorization: `Bearer ${cluster.adminToken}` },
     });
     onward.on('response', (answer) => {

@@ -32,7 +32,9 @@ export class Curator implements AsyncDisposable {
     const port = await freePort();
     const server = await PeerServer.start(port, directory, 'java', [
       ...['-cp', classPath, '-Dzookeeper.admin.enableServer=false'],
-      ...['org.apache.zookeeper.server.ZooKeeperServerMain', String(port), join(directory, 'data')],
+      'org.apache.zookeeper.server.ZooKeeperServerMain',
+      String(port),
+      join(directory, 'data'),
     ]);
     return new Curator(classPath, server);
   }

@@ -41,7 +41,8 @@ export function leaseLocks(cluster: Cluster, flags: ClusterFlags): Locks {
       const facts =
         kind === 'all' ? chosen : ofLeasehold.filter((one) => (kind ?? one.kind) === one.kind);
       return {
-        ...{ snapshot, facts },
+        snapshot,
+        facts,
         async none() {
           const ofKind = kind === 'all' ? 'Leases' : (kind ?? 'lock, election or session');
           const where = namespace === undefined ? 'any namespace' : `namespace ${namespace}`;
@@ -106,7 +107,9 @@ export function leaseLocks(cluster: Cluster, flags: ClusterFlags): Locks {
       const { record, holder } = await findHolder(workshop, lease, attempt);
       const held = record ? holderIds(record) : [];
       return {
-        ...{ record, title: name, argument: [name] },
+        record,
+        title: name,
+        argument: [name],
         hearing:
           'The holder sees the request at once if it watches the lock, which it does after a second.',
         ask: (reason, holders) =>

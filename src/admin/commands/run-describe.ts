@@ -49,7 +49,10 @@ export async function describe(name: string, flags: DescribeFlags): Promise<numb
             events: events ?? null,
           })
         : description(view, {
-            ...{ nodes, events, at, deadlock },
+            nodes,
+            events,
+            at,
+            deadlock,
             restarted: new Set(restarted.map(({ lease }) => lease)),
           }),
     );

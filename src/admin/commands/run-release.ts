@@ -162,7 +162,10 @@ async function take(
   await run.report({
     result,
     granted: granted.map((party) => ({ attempt: party.id, session: party.session })),
-    ...{ deleted, confirmed, holderAsked, eventWritten },
+    deleted,
+    confirmed,
+    holderAsked,
+    eventWritten,
   });
   return 0;
 }

@@ -2,13 +2,7 @@ import { textOf } from '../../util/errors.ts';
 import { NAME_ANNOTATION, ROLE_LABEL, type Lease } from '../../protocol/lease.ts';
 import { lockDelayOf } from '../../protocol/lock-delay.ts';
 import { isSilent } from '../repair/release-by-force.ts';
-import {
-  bury,
-  locksOf,
-  revoke,
-  settleLocks,
-  type SettledLock,
-} from '../repair/revoke.ts';
+import { bury, locksOf, revoke, settleLocks, type SettledLock } from '../repair/revoke.ts';
 import {
   observationTime,
   observeSession,
@@ -78,8 +72,14 @@ async function look(
     involved.filter((one) => one[how].length > 0).map(({ record }) => nameOf(record.lease));
   const isAlive = session.state === 'present' && (isObserved ? renewed : !isSilent(session));
   return {
-    ...{ session, name, uid, isObserved, renewed, isAlive },
-    ...{ holds: named('holds'), waitsFor: named('waits') },
+    session,
+    name,
+    uid,
+    isObserved,
+    renewed,
+    isAlive,
+    holds: named('holds'),
+    waitsFor: named('waits'),
   };
 }
 
@@ -89,7 +89,8 @@ async function decide(run: RepairRun, shown: Shown): Promise<number> {
   run.about('Revocation', {
     session: sessionResult(session),
     seenRenewing: renewed,
-    ...{ holds, waitsFor },
+    holds,
+    waitsFor,
   });
   const declined = await run.confirm(
     session.state === 'blank' ? 'Free its remaining locks?' : 'Revoke it?',

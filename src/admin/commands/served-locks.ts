@@ -128,7 +128,8 @@ function servedLocks(
       const parts = (count: number): string =>
         `${counted(count, 'part')} of ${String(PARTITIONS)} of ${printableName}`;
       return {
-        ...{ snapshot, facts: locks },
+        snapshot,
+        facts: locks,
         async none() {
           say(`nobody holds a lock of ${place} in namespace ${namespace}`);
           await sayElsewhere(['ls'], cluster, flags);
@@ -165,7 +166,8 @@ function servedLocks(
       const { snapshot, locks } = await snapshotOf(cluster, server, [told]);
       const [facts] = locks as [LockFacts];
       return {
-        ...{ snapshot, facts },
+        snapshot,
+        facts,
         async events() {
           const events = await eventsOf(transport, namespace, service);
           return events?.filter(({ message }) => message.startsWith(about(name)));
@@ -225,7 +227,8 @@ function servedLocks(
           ask || !record || !entry || others.length > 0
             ? undefined
             : {
-                ...{ id: entry.id, entry },
+                id: entry.id,
+                entry,
                 session: await readSession(run.workshop, entry.session),
                 warning:
                   'WARNING: this is a steal. The server tells the holder at once, but cannot stop it, and one that is paused or cut off does not hear it. Until it notices, two processes may be at work, and only the fencing token protects what they write to.',
@@ -267,7 +270,9 @@ async function take(
     from: `attempt ${id} (session ${session})`,
     granted: holders.filter((one) => !before.some((other) => other.id === one.id)),
     // There is no Lease, and the answer is the server's own.
-    ...{ deleted: lock === null, confirmed: true, holderAsked: true },
+    deleted: lock === null,
+    confirmed: true,
+    holderAsked: true,
   };
 }
 

@@ -3,7 +3,11 @@ import { untilOver } from '../../util/abort.ts';
 import { milliseconds, ttlSeconds } from '../../util/duration.ts';
 import { isLeaseholdError, invalid } from '../../util/errors.ts';
 import type { Leadership, Leasehold } from '../../index.ts';
-import { addConnectionOptions, open, type ConnectionFlags } from '../../cli-runtime/connection-options.ts';
+import {
+  addConnectionOptions,
+  open,
+  type ConnectionFlags,
+} from '../../cli-runtime/connection-options.ts';
 import { exitCodeOfSignal, exitCodesHelp } from '../../cli-runtime/exit-codes.ts';
 import { Guard } from '../../supervisor/watchdog/command-guard.ts';
 import type { ElectionTimes, LeaderServer } from '../../sidecar/leader-server.ts';

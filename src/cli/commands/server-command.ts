@@ -150,7 +150,10 @@ async function runServer(
       const { serveIfReachable } = await import('../lock-server/cut-off.ts');
       const group = leasehold.group(membersOf(name));
       const place = {
-        ...{ name, namespace: leasehold.namespace, clock: systemClock(), network },
+        name,
+        namespace: leasehold.namespace,
+        clock: systemClock(),
+        network,
         servers: async (signal: AbortSignal) => (await group.status({ signal })).holders,
       };
       await serveIfReachable(place, signals.waiting, serve);

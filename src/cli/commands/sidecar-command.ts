@@ -1,7 +1,11 @@
 import type { Command } from 'commander';
 import { firstAbort, untilOver } from '../../util/abort.ts';
 import { ttlSeconds } from '../../util/duration.ts';
-import { addConnectionOptions, open, type ConnectionFlags } from '../../cli-runtime/connection-options.ts';
+import {
+  addConnectionOptions,
+  open,
+  type ConnectionFlags,
+} from '../../cli-runtime/connection-options.ts';
 import { plainExitCodesHelp } from '../../cli-runtime/exit-codes.ts';
 import { sidecarPort } from '../../cli-runtime/port-of.ts';
 import { SignalHandling } from '../../cli-runtime/signal-receiver.ts';

@@ -27,7 +27,13 @@ export function terraformRow(facts: Locked): Row {
   const { who = 'unknown', since = null, id } = terraform;
   const command = commandOf(terraform);
   return {
-    ...{ ...subjectOf(facts), state: 'locked', tone: 'good', who, since, waiting: 0, command },
+    ...subjectOf(facts),
+    state: 'locked',
+    tone: 'good',
+    who,
+    since,
+    waiting: 0,
+    command,
     words: [id, terraform.workspace].join(' '),
   };
 }
@@ -44,8 +50,14 @@ export function terraformTrouble(facts: Locked, at: number): Trouble | undefined
   const run = operation === undefined ? '' : ` for ${operation}`;
   const command = commandOf(facts.terraform);
   return {
-    ...{ ...subject, id: keyOf(subject), tone: 'warn', state: 'state locked', since, affected: '' },
+    ...subject,
+    id: keyOf(subject),
+    tone: 'warn',
+    state: 'state locked',
+    since,
+    affected: '',
     sentence: `${who} locked it${run}. If that run has died, it stays locked until somebody unlocks it.`,
-    ...{ remedy: command, command },
+    remedy: command,
+    command,
   };
 }

@@ -153,7 +153,12 @@ function deadlock(view: DeadlockView, snapshot: Snapshot): Trouble {
   const locks = [...new Map(every.map((lock) => [keyOf(lock), lock])).values()];
   const [{ namespace, name, lease } = { namespace: '', name: '', lease: '' }] = locks;
   return {
-    ...{ kind: 'lock', namespace, name, lease, locks, remedy },
+    kind: 'lock',
+    namespace,
+    name,
+    lease,
+    locks,
+    remedy,
     id: `deadlock/${locksIn(view).sort().join()}`,
     tone: 'bad',
     state: 'deadlock',

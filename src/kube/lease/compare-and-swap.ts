@@ -170,7 +170,9 @@ export function compareAndSwap<T>(
   const { api, trouble = Trouble.silent(workshop, name) } = workshop;
   let state = known;
   const view: Sight = {
-    ...{ name, version: 0n, changes: 0 },
+    name,
+    version: 0n,
+    changes: 0,
     state: () => state,
     read: async () => {
       const read = await api.get(name);

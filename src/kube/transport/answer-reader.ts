@@ -25,7 +25,12 @@ export const MOST_ANSWER_BYTES = 64 * 1024 * 1024;
 /** Between this client's clock and the server's, which closes an idle connection. */
 const KEEP_ALIVE_MARGIN_MS = 1_000;
 const HEADERS = new Set([
-  ...['connection', 'content-length', 'date', 'keep-alive', 'retry-after', 'transfer-encoding'],
+  'connection',
+  'content-length',
+  'date',
+  'keep-alive',
+  'retry-after',
+  'transfer-encoding',
   'location',
   'warning',
 ]);

@@ -149,8 +149,12 @@ export class Host implements ConnectionOwner {
     const { clock, limits, ttl } = this.#options;
     const recovery = new AbortController();
     const admission = new Admission({
-      ...{ number, clock, list, awaited: awaited?.keys() },
-      ...{ quiet: QUIET_TTLS * ttl, connections: this.#connections },
+      number,
+      clock,
+      list,
+      awaited: awaited?.keys(),
+      quiet: QUIET_TTLS * ttl,
+      connections: this.#connections,
       locksOf: (client) => partition.locksOf(client),
       pass: (connection, message) => {
         const client = this.#clientOf(connection);
@@ -158,7 +162,12 @@ export class Host implements ConnectionOwner {
       },
     });
     const partition: Partition = new Partition({
-      ...{ number, epoch, awaited, limits, onFull, counts: this.#counts },
+      number,
+      epoch,
+      awaited,
+      limits,
+      onFull,
+      counts: this.#counts,
       isOutOfMemory: () =>
         this.#options.memory?.fitsAnotherLock(this.#connections.size, this.#entryBytes()) === false,
       wall: () => clock.wall(),

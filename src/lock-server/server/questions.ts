@@ -154,8 +154,13 @@ function state(partition: Partition, host: Host): ToldState {
   for (const { queue } of locks.values()) longestQueue = Math.max(longestQueue, queue.length);
   const { connections } = host.figures;
   return {
-    ...{ epoch, isRecovering, entries, ofBusiestClient: ofBusiest },
-    ...{ longestQueue, connections, limits: host.limits },
+    epoch,
+    isRecovering,
+    entries,
+    ofBusiestClient: ofBusiest,
+    longestQueue,
+    connections,
+    limits: host.limits,
   };
 }
 

@@ -76,7 +76,10 @@ export async function serve(
   const names = serviceNames(name);
   const ttl = context.ttl * CLIENT_TTLS;
   const host = new Host({
-    ...{ clock, ttl, memory, answer },
+    clock,
+    ttl,
+    memory,
+    answer,
     limits: { connections: memory.maxConnections, ...LIMITS },
     isGenuine: async (session, uid, secret) => {
       const read = await api.get(session);
@@ -119,7 +122,9 @@ export async function serve(
     onReady(host, listening);
     const endpoints = new Endpoints(name, parts);
     await shards.runAs(own, {
-      ...{ signal, metadata: { address, key }, hasClients: true },
+      signal,
+      metadata: { address, key },
+      hasClients: true,
       takesPart: (member) => endpoints.of(member) !== undefined,
     });
   } finally {

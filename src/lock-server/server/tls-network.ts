@@ -52,10 +52,14 @@ export function dial(
   const { host = '', port = 0 } = parseAddress(address) ?? {};
   const decoder = new StringDecoder('utf8');
   const options: ConnectionOptions & { readonly onread: OnReadOpts } = {
-    ...{ host, port, socket: through, minVersion: 'TLSv1.3' },
+    host,
+    port,
+    socket: through,
+    minVersion: 'TLSv1.3',
     // No authority is asked: the certificate itself is compared below, before anything is sent. Those of Node, which it would
     // load by default, take two megabytes.
-    ...{ rejectUnauthorized: false, ca: [] },
+    rejectUnauthorized: false,
+    ca: [],
     onread: {
       buffer: arriving,
       callback: (bytes) => {

@@ -1,5 +1,10 @@
 import { linked } from '../../util/abort.ts';
-import { byPriority, candidateOf, candidatesOf, type Candidate } from '../../protocol/candidates.ts';
+import {
+  byPriority,
+  candidateOf,
+  candidatesOf,
+  type Candidate,
+} from '../../protocol/candidates.ts';
 import { checkNoRole, isFree, publishedIn, statedDuration } from '../../protocol/election-lease.ts';
 import type { Entry } from '../../protocol/entry.ts';
 import type { Lease } from '../../protocol/lease.ts';

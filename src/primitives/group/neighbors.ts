@@ -118,7 +118,9 @@ export class Neighbours {
     const { context, view, name } = this.#target;
     const { clock } = context.parts;
     const how = {
-      ...{ view, clock, signal: this.#stopping.signal },
+      view,
+      clock,
+      signal: this.#stopping.signal,
       pace: Trouble.silent({ api: context.api, clock }, name.lease),
     };
     try {

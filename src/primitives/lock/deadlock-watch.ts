@@ -205,7 +205,10 @@ async function lookAround(context: LockContext, first: string): Promise<Surround
         resized,
       },
     ]) => ({
-      ...{ namespace, lease, name: metadata.annotations?.[NAME_ANNOTATION] ?? lease, resized },
+      namespace,
+      lease,
+      name: metadata.annotations?.[NAME_ANNOTATION] ?? lease,
+      resized,
       holders: holders.filter(stands),
       queue: queue.filter((entry) => waiting.has(entry.id) || stands(entry)),
     }),

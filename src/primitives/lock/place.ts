@@ -1,5 +1,10 @@
 import { LeaseholdError } from '../../util/errors.ts';
-import { HOLDER_PREFIX, QUEUE_PREFIX, parseRecord, type LockRecord } from '../../protocol/record.ts';
+import {
+  HOLDER_PREFIX,
+  QUEUE_PREFIX,
+  parseRecord,
+  type LockRecord,
+} from '../../protocol/record.ts';
 import type { LeaseView } from '../../kube/lease/lease-view.ts';
 import type { Attempt, LockTarget } from './context.ts';
 

@@ -1,7 +1,12 @@
 import { formatEntry, parseEntry } from '../../protocol/entry.ts';
 import { microTime, versionOf } from '../../protocol/lease.ts';
 import { newMetadata } from '../../protocol/lease-name.ts';
-import { HOLDER_PREFIX, QUEUE_PREFIX, RELEASE_PREFIX, type LockRecord } from '../../protocol/record.ts';
+import {
+  HOLDER_PREFIX,
+  QUEUE_PREFIX,
+  RELEASE_PREFIX,
+  type LockRecord,
+} from '../../protocol/record.ts';
 import { lockSpec, settle, type RecordChange } from '../../protocol/settle.ts';
 import type { Failure, LeaseOutcome, Outcome } from '../../kube/outcome.ts';
 import { writeRecord } from '../../kube/lease/write-record.ts';

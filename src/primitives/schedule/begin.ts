@@ -133,9 +133,19 @@ async function enter(
   const { tick, tryNumber, retries, firstBegan, request, ends } = occasion;
   const fence = (record.version + 1n) * FENCE_SCALE;
   const runFrom = (began: number): RunEntry => ({
-    ...{ id, session: session.name, sessionUid: session.uid, ttl: session.ttl, process: identity },
-    ...{ tick, began, atMost: Math.ceil(Math.min(plan.atMost, ends - began)), fence },
-    ...{ tryNumber, retries, firstBegan, request },
+    id,
+    session: session.name,
+    sessionUid: session.uid,
+    ttl: session.ttl,
+    process: identity,
+    tick,
+    began,
+    atMost: Math.ceil(Math.min(plan.atMost, ends - began)),
+    fence,
+    tryNumber,
+    retries,
+    firstBegan,
+    request,
   });
   let run = runFrom(clock.now());
   let sentAt = 0;

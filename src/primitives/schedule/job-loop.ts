@@ -1,6 +1,12 @@
 import { linked } from '../../util/abort.ts';
 import { pause } from '../../util/clock.ts';
-import { firstTry, LATE_MS, nextTry, requestedRun, type Occasion } from '../../protocol/occasion.ts';
+import {
+  firstTry,
+  LATE_MS,
+  nextTry,
+  requestedRun,
+  type Occasion,
+} from '../../protocol/occasion.ts';
 import {
   lastTick,
   parseSchedule,

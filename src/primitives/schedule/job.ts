@@ -237,7 +237,10 @@ export class Schedules {
     const { plan, ticks } = planOf(original, options, clock.wall());
     const context = this.#context;
     const target = {
-      ...{ context, name, plan, ticks },
+      context,
+      name,
+      plan,
+      ticks,
       clock: new JobClock(clock),
       sighting: new Sighting(),
       trouble: new Trouble(context, name.lease, { what: `schedule ${name.lease}` }),

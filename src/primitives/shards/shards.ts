@@ -126,7 +126,10 @@ export class Shards {
     const { api, parts, group, lock } = this.#context;
     const { signal: stop, unlink } = linked([signal, this.#closing]);
     const context = {
-      ...{ name: this.name, api, parts, work },
+      name: this.name,
+      api,
+      parts,
+      work,
       starts: new Turns(hasClients ? Infinity : 1, parts.clock),
       handovers: new Turns(MOST_HANDOVERS, parts.clock),
       lockOf: (shard: number): Lock => lock(shardName(this.name, shard)),

@@ -5,7 +5,10 @@ import { useFixture } from '../../support/fixture.ts';
 import { eventually } from '../../../harness/process/program.ts';
 import { startElector } from '../../../harness/cluster/elector.ts';
 import { reportEnd } from '../../integration/any-server/kubelet.ts';
-import { OPERATOR_RULES, startSyncedOperator } from '../../integration/any-server/synced-operator.ts';
+import {
+  OPERATOR_RULES,
+  startSyncedOperator,
+} from '../../integration/any-server/synced-operator.ts';
 
 const fixture = useFixture();
 /** Nobody leads in this test because a Lease has lapsed. */

@@ -19,8 +19,12 @@ function faultsOf({ faults }: Figures): number {
 function countsOf(figures: Figures): Record<string, number> {
   const { handoffs, rests, calms, modes } = figures;
   return {
-    ...{ handoffs, rests, calms, downgrades: modes.downgraded.holds },
-    ...{ readersBeside: modes.read.beside ?? 0, permitsBeside: modes.permit.beside ?? 0 },
+    handoffs,
+    rests,
+    calms,
+    downgrades: modes.downgraded.holds,
+    readersBeside: modes.read.beside ?? 0,
+    permitsBeside: modes.permit.beside ?? 0,
     faults: faultsOf(figures),
   };
 }
@@ -57,7 +61,8 @@ test(
   'nobody holds what others hold alone, nor more permits than there are, whatever happens',
   () =>
     expectSound({ locks: 'leases', milliseconds: 60_000, ttl: 5 }, countsOf, {
-      ...{ handoffs: 300, faults: 25 },
+      handoffs: 300,
+      faults: 25,
     }),
   CREWS.length * 240_000,
 );

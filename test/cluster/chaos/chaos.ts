@@ -89,7 +89,10 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosResult> {
   stack.defer(() => watch.stop());
   await feelPulse(servers, watch);
   const workload: Workload = {
-    ...{ namespace, directory, seed, watch },
+    namespace,
+    directory,
+    seed,
+    watch,
     lockServers: lockServers && {
       name: SERVICE,
       ports: lockServers.slots.map(({ port }) => port),
@@ -130,7 +133,9 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosResult> {
   watch.stop();
   const slots = all.map((worker) => worker.processes());
   const evidence = {
-    ...{ ttl: silence, storms: scheduler.storms, endedAt },
+    ttl: silence,
+    storms: scheduler.storms,
+    endedAt,
     faults: [...scheduler.faults, ...watch.stalls].toSorted((a, b) => a.at - b.at),
   };
   if (keep !== undefined) {
@@ -148,7 +153,12 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosResult> {
   const figures = figuresOf(checker);
   const { longestStandstill: longest } = figures;
   return {
-    ...{ locks, figures, violations, stories, ports, limit: recoveryLimit(silence) },
+    locks,
+    figures,
+    violations,
+    stories,
+    ports,
+    limit: recoveryLimit(silence),
     longestGap: longest ? await timeline(evidence, slots, longest.lock, longest.at) : [],
     workers: workers.map(({ traits }) => traits),
   };
@@ -162,7 +172,9 @@ async function inLeases(cluster: Cluster): Promise<Setting> {
   const silence = Math.max(...ttls) * 1_000;
   return {
     servers: [cluster, new ClusterAccess({ ...cluster.connection, url })],
-    ...{ ttls, silence, plan: planOnLeases(recoveryLimit(silence)) },
+    ttls,
+    silence,
+    plan: planOnLeases(recoveryLimit(silence)),
   };
 }
 
@@ -179,7 +191,8 @@ async function onLockServers(
     lockServers: await LockServers.start(cluster, options),
     // As the defaults have it: three times that of the servers.
     ttls: [3 * ttl],
-    ...{ silence, plan: planOnLockServers(ttl * 1_000, silence) },
+    silence,
+    plan: planOnLockServers(ttl * 1_000, silence),
   };
 }
 

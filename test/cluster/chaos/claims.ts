@@ -45,8 +45,14 @@ export class Claims {
     if (line.type === 'wait' && line.how === 'downgrade') {
       const { call, lock, beside, at } = line;
       const pending: Growing = {
-        ...{ process: from.process, call, lock, beside, fence: 0n },
-        ...{ from: at, until: at, end: 'open' },
+        process: from.process,
+        call,
+        lock,
+        beside,
+        fence: 0n,
+        from: at,
+        until: at,
+        end: 'open',
       };
       open.set(call, pending);
       return { pending, ended };

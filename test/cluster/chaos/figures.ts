@@ -48,7 +48,12 @@ export function figuresOf(checker: Checker): Figures {
   const { evidence, tally, standstills } = checker;
   const { handoffs, rests, modes, outcomes, longestWait, losses } = tally;
   return {
-    ...{ handoffs, rests, modes, outcomes, longestWait, processes: evidence.processes.length },
+    handoffs,
+    rests,
+    modes,
+    outcomes,
+    longestWait,
+    processes: evidence.processes.length,
     calms: judgedCalms(evidence).length,
     faults: countOf(evidence.faults.map(({ kind }) => kind)),
     slowestRecovery: standstills.slowest,

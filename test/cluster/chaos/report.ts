@@ -2,7 +2,12 @@ import type { ChaosResult } from './chaos.ts';
 import type { Violation } from './evidence.ts';
 import { FAULTS, type FaultKind } from './fault-plans.ts';
 import type { Figures } from './figures.ts';
-import { countTable, numberText as number, table, timeText } from '../../../harness/util/markdown.ts';
+import {
+  countTable,
+  numberText as number,
+  table,
+  timeText,
+} from '../../../harness/util/markdown.ts';
 import type { Mode } from './tally.ts';
 
 /** All figures of a run, in Markdown. */
@@ -84,7 +89,9 @@ const MODES: Readonly<Record<Mode, string>> = {
 
 function modes(figures: Figures): string {
   const rows = Object.entries(figures.modes).map(([mode, { calls, holds, beside }]) => [
-    ...[MODES[mode as Mode], number(calls), number(holds)],
+    MODES[mode as Mode],
+    number(calls),
+    number(holds),
     beside === undefined ? '' : number(beside),
   ]);
   return table(['what', 'calls', 'holds', 'began beside one of another process'], rows);
@@ -92,14 +99,23 @@ function modes(figures: Figures): string {
 
 function workers({ workers, ports }: ChaosResult): string {
   const rows = workers.map(({ name, ttl, supervised, sidecar, clock, servers }) => [
-    ...[name, `${String(ttl)} s`, supervised ? 'yes' : 'no', sidecar ? 'yes' : 'no'],
-    ...[percent(clock.rate), hours(clock.offset)],
+    name,
+    `${String(ttl)} s`,
+    supervised ? 'yes' : 'no',
+    sidecar ? 'yes' : 'no',
+    percent(clock.rate),
+    hours(clock.offset),
     servers.length > 1 ? 'both, in turns' : String(ports.indexOf(servers[0] ?? 0) + 1),
   ]);
   return table(
     [
-      ...['process', 'ttl', 'under `leasehold run`', 'locks by a sidecar'],
-      ...['its clock runs', 'its wall clock is off', 'API server'],
+      'process',
+      'ttl',
+      'under `leasehold run`',
+      'locks by a sidecar',
+      'its clock runs',
+      'its wall clock is off',
+      'API server',
     ],
     rows,
   );
@@ -123,7 +139,11 @@ const OF_THE_MACHINE: Readonly<Record<string, string>> = {
 
 function costs(figures: Figures): string {
   const rows = figures.costs.map(({ kind, times, median, worst, lost }) => [
-    ...[kind, number(times), timeText(median), timeText(worst), number(lost)],
+    kind,
+    number(times),
+    timeText(median),
+    timeText(worst),
+    number(lost),
   ]);
   return `After a single fault, the longest time for which a lock that somebody wanted was held by nobody:
 

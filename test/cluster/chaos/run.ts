@@ -6,7 +6,10 @@ import { runChaos, type ChaosOptions } from './chaos.ts';
 import { renderPage } from './report.ts';
 
 // Each worker that starts would compile the sources anew.
-process.env.NODE_COMPILE_CACHE ??= join(import.meta.dirname, '../../../node_modules/.cache/compiled');
+process.env.NODE_COMPILE_CACHE ??= join(
+  import.meta.dirname,
+  '../../../node_modules/.cache/compiled',
+);
 
 const usage = `Usage: npm run chaos -- [--locks <leases|servers>] [--minutes <n>] [--seed <n>] [--workers <n>]
        [--report <file>]
@@ -52,8 +55,13 @@ async function run(locks: ChaosOptions['locks'], workers: string): Promise<void>
   const command = `npm run chaos -- --locks ${locks} --minutes ${minutes} --workers ${workers} --ttl ${ttl} --seed ${seed}`;
   process.stdout.write(`${command}\n`);
   const result = await runChaos({
-    ...{ locks, milliseconds: Number(minutes) * 60_000, seed: Number(seed) },
-    ...{ workers: Number(workers), ttl: Number(ttl), only: only?.split(','), keep },
+    locks,
+    milliseconds: Number(minutes) * 60_000,
+    seed: Number(seed),
+    workers: Number(workers),
+    ttl: Number(ttl),
+    only: only?.split(','),
+    keep,
   });
   const page = renderPage(result, command, commit());
   process.stdout.write(`\n${page}\n`);

@@ -59,7 +59,11 @@ export async function connectPatiently(): Promise<Leasehold> {
   for (;;) {
     try {
       return await connect({
-        ...{ kubeconfig, namespace, identity, ttl: ttl * 1_000, restAfter: '1s' },
+        kubeconfig,
+        namespace,
+        identity,
+        ttl: ttl * 1_000,
+        restAfter: '1s',
         onEvent: (event) => record({ type: 'event', event: { ...event } }),
       });
     } catch (error) {

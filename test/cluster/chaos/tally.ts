@@ -23,8 +23,12 @@ export interface Loss {
 /** Counts what calls ask for, and what comes of them. */
 export class Tally {
   readonly modes: Record<Mode, ModeCounts> = {
-    ...{ lock: alone(), write: alone(), read: shared() },
-    ...{ downgraded: shared(), permit: shared(), term: alone() },
+    lock: alone(),
+    write: alone(),
+    read: shared(),
+    downgraded: shared(),
+    permit: shared(),
+    term: alone(),
   };
   /** What calls ended with, when not with a hold. */
   readonly outcomes: Record<string, number> = {};

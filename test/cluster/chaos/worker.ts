@@ -95,7 +95,8 @@ function ofSidecar(locks: SidecarLocks, wanted: Wanted): Grantor {
     [how, beside] = ['mode=read', READING];
   }
   return {
-    ...{ name, ...(beside && { beside }) },
+    name,
+    ...(beside && { beside }),
     acquire: (options) => locks.acquire(name, how, options),
     tryAcquire: () => locks.tryAcquire(name, how),
   };
@@ -107,7 +108,8 @@ function permitsOf(locks: Locks, name: string, limit: number): Grantor {
   const most = random.chance(0.3) ? limit : 2;
   const permits = 1 + Math.floor(random.between(0, most));
   return {
-    ...{ name, beside: { mode: 'permit', weight: permits, limit } },
+    name,
+    beside: { mode: 'permit', weight: permits, limit },
     acquire: (options) => semaphore.acquire({ ...options, permits }),
     tryAcquire: () => semaphore.tryAcquire({ permits }),
   };
@@ -115,7 +117,8 @@ function permitsOf(locks: Locks, name: string, limit: number): Grantor {
 
 function readerOf({ read }: ReadWriteLock): Grantor {
   return {
-    ...{ name: read.name, beside: READING },
+    name: read.name,
+    beside: READING,
     acquire: (options) => read.acquire(options),
     tryAcquire: () => read.tryAcquire(),
   };

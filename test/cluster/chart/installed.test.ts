@@ -6,7 +6,13 @@ import { leaseNames, leasePath } from '../../../harness/cluster/helpers.ts';
 import { useTools } from './fixture.ts';
 import { chart, render } from '../../../harness/helm/helm.ts';
 import { Site, leasehold } from './installed.ts';
-import { EVERYTHING, FREE, LOCK_SERVERS, find, type Manifest } from '../../../harness/helm/manifests.ts';
+import {
+  EVERYTHING,
+  FREE,
+  LOCK_SERVERS,
+  find,
+  type Manifest,
+} from '../../../harness/helm/manifests.ts';
 
 const RELEASE = 'app.kubernetes.io/instance=leasehold';
 /** A lock server in the guarded namespace. */

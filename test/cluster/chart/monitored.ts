@@ -1,10 +1,5 @@
 import type { Outcome } from '../../../src/kube/outcome.ts';
-import {
-  codeOf,
-  ELECTION,
-  ELECTION_TIMES,
-  verbOf,
-} from '../../../src/operator/run-operator.ts';
+import { codeOf, ELECTION, ELECTION_TIMES, verbOf } from '../../../src/operator/run-operator.ts';
 import { Metrics } from '../../../src/operator/metrics.ts';
 import { Operator } from '../../../src/operator/operator.ts';
 import type { DirectRequests } from '../../../src/testing/virtual/direct-requests.ts';
@@ -52,7 +47,10 @@ export class MonitoredWorld extends OperatorWorld {
     const stopping = new AbortController();
     const scraped = { metrics, host, isOver: false };
     const replica: Replica = {
-      ...{ pod, host, requests, metrics },
+      pod,
+      host,
+      requests,
+      metrics,
       stop: () => {
         stopping.abort();
         scraped.isOver = true;

@@ -184,8 +184,10 @@ tryAlerts('operator.enabled=true', 'leasehold', start, {
     harmless: () => undefined,
     labels: {
       ...OF_OPERATOR,
-      ...{ severity: 'warning', resource: 'leases' },
-      ...{ pod: 'operator-b', instance: '10.0.0.2:8080' },
+      severity: 'warning',
+      resource: 'leases',
+      pod: 'operator-b',
+      instance: '10.0.0.2:8080',
     },
     summary: 'Replica operator-b of the leasehold operator has not heard of leases for 15m',
   },

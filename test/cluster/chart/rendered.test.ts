@@ -5,7 +5,13 @@ import { describe, expect, test } from 'vitest';
 import { manifestsOf } from '../../../harness/docs/manifests.ts';
 import { useTools } from './fixture.ts';
 import { chart, render, root, runHelm, template } from '../../../harness/helm/helm.ts';
-import { EVERYTHING, LOCK_SERVERS, byName, find, type Manifest } from '../../../harness/helm/manifests.ts';
+import {
+  EVERYTHING,
+  LOCK_SERVERS,
+  byName,
+  find,
+  type Manifest,
+} from '../../../harness/helm/manifests.ts';
 
 useTools();
 

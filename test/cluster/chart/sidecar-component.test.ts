@@ -48,17 +48,23 @@ interface Manifest {
 /** A container that the Pod Security Standard `restricted` and a memory quota accept. */
 function container(name: string): object {
   return {
-    ...{ name, image: name, resources: { limits: { memory: '64Mi' } } },
+    name,
+    image: name,
+    resources: { limits: { memory: '64Mi' } },
     securityContext: {
-      ...{ runAsNonRoot: true, allowPrivilegeEscalation: false },
-      ...{ capabilities: { drop: ['ALL'] }, seccompProfile: { type: 'RuntimeDefault' } },
+      runAsNonRoot: true,
+      allowPrivilegeEscalation: false,
+      capabilities: { drop: ['ALL'] },
+      seccompProfile: { type: 'RuntimeDefault' },
     },
   };
 }
 
 function manifest(kind: Kind, name: string, spec: object, labels = {}): object {
   return {
-    ...{ apiVersion: API_VERSIONS[kind], kind, metadata: { name, labels } },
+    apiVersion: API_VERSIONS[kind],
+    kind,
+    metadata: { name, labels },
     spec: kind === 'CronJob' ? { schedule: '@daily', jobTemplate: { spec } } : spec,
   };
 }
@@ -208,8 +214,10 @@ test.for([
     workload('StatefulSet', 'unlabelled'),
   ]);
   expect(initContainersIn(built)).toEqual({
-    ...{ wanted: 'leasehold,migrate', unlabelled },
-    ...{ unwanted: 'migrate', 'unwanted-job': 'migrate' },
+    wanted: 'leasehold,migrate',
+    unlabelled,
+    unwanted: 'migrate',
+    'unwanted-job': 'migrate',
   });
 });
 

@@ -102,7 +102,8 @@ export class Conversation {
     const { statusCode = 0, headers } = response;
     if (statusCode !== 200) throw new Error(`${path}: ${String(statusCode)}`);
     const step: WatchStep = {
-      ...{ request: `WATCH ${path}`, events: [] },
+      request: `WATCH ${path}`,
+      events: [],
       ...answerOf(statusCode, headers),
     };
     this.steps.push(step);

@@ -6,7 +6,10 @@ import { DAILY_CRON } from '../../support/daily.ts';
 import { LONG_TERM } from '../../../harness/util/durations.ts';
 import { seen, stands } from '../../integration/any-server/elections.ts';
 import { reportEnd } from '../../integration/any-server/kubelet.ts';
-import { OPERATOR_RULES, startSyncedOperator } from '../../integration/any-server/synced-operator.ts';
+import {
+  OPERATOR_RULES,
+  startSyncedOperator,
+} from '../../integration/any-server/synced-operator.ts';
 import { client, until, type Client } from '../../../harness/cluster/helpers.ts';
 import { guarded, other, thief, useCast, victim } from './cast.ts';
 import {

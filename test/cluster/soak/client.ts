@@ -48,7 +48,9 @@ await sleep(process.stdout.writableLength + process.stderr.writableLength);
 const before = process.getActiveResourcesInfo();
 
 const leasehold = await connect({
-  ...{ kubeconfig, identity: 'soak', ttl: TTL_MS },
+  kubeconfig,
+  identity: 'soak',
+  ttl: TTL_MS,
   onEvent: ({ type }) => {
     events[type] = (events[type] ?? 0) + 1;
   },
@@ -152,7 +154,9 @@ async function waitInARow(): Promise<void> {
 async function connectAnew(): Promise<void> {
   await count('connect', async () => {
     const own = await connect({
-      ...{ kubeconfig, identity: 'short-lived', ttl: TTL_MS },
+      kubeconfig,
+      identity: 'short-lived',
+      ttl: TTL_MS,
       logger: { info: ignore, warn: ignore, error: ignore, debug: ignore },
       onEvent: (event) => {
         if (event.type === 'session-ended' && !event.deleted) unwritten.push(event.session);

@@ -17,7 +17,9 @@ function renderPage(pairs: readonly Pair[], results: Results): string {
     const found = results[name] ?? {};
     const commits = SUITES.flatMap((suite) => found[suite]?.commit ?? []);
     const cells = [
-      ...[`\`${name}\``, kubernetes, `${storage.kind} ${storage.version}`],
+      `\`${name}\``,
+      kubernetes,
+      `${storage.kind} ${storage.version}`,
       ...SUITES.map((suite) => summary(found[suite])),
       [...new Set(commits)].map((commit) => `\`${commit}\``).join(', '),
     ];

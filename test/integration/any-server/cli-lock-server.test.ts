@@ -124,7 +124,8 @@ describe('the locks of a lock server', () => {
     const { cluster, namespace } = fixture();
     const application = ['--kubeconfig', await applicationKubeconfig(cluster, namespace)];
     expect(await fixture().run('release', 'order-99', '--ask', ...application)).toMatchObject({
-      ...{ code: 66, errors: `leasehold: nobody holds lock order-99 in namespace ${namespace}\n` },
+      code: 66,
+      errors: `leasehold: nobody holds lock order-99 in namespace ${namespace}\n`,
     });
   });
 

@@ -79,7 +79,8 @@ test('a program shares a lock with a Node client', async () => {
   expect(held.fence).toBeGreaterThan(BigInt(taken.json.fence as string));
 
   expect(await ask('POST /locks/shared%2Fa?wait=0')).toMatchObject({
-    ...{ status: 423, json: { code: 'TIMEOUT' } },
+    status: 423,
+    json: { code: 'TIMEOUT' },
   });
   const body = JSON.stringify({ id: 'second', wait: '4m', hold: 60_000 });
   const again = ask('POST /locks/shared%2Fa', { body, headers: { accept: 'text/plain' } });
@@ -216,7 +217,9 @@ test('told to end, it takes no locks, and ends when programs have released their
   to.program.child.kill('SIGTERM');
   expect((await news).json.releaseRequested).toBe('the sidecar ends');
   expect(await ask('POST /locks/other', { to })).toMatchObject({
-    ...{ status: 503, json: { code: 'CLOSED' }, headers: { 'retry-after': '1' } },
+    status: 503,
+    json: { code: 'CLOSED' },
+    headers: { 'retry-after': '1' },
   });
   expect(await ask('PUT /locks/ending/a', { to })).toMatchObject({ status: 200 });
   await ask('DELETE /locks/ending/a', { to });

@@ -3,7 +3,14 @@ import { expect, onTestFinished, test } from 'vitest';
 import { monotonic } from '../../cluster/chaos/history.ts';
 import { StallWatch, stalledWithin } from '../../cluster/chaos/stalls.ts';
 import { useFixture } from '../../support/fixture.ts';
-import { MAIN, childOf, eventually, isAlive, sayIfAlive, type Program } from '../../../harness/process/program.ts';
+import {
+  MAIN,
+  childOf,
+  eventually,
+  isAlive,
+  sayIfAlive,
+  type Program,
+} from '../../../harness/process/program.ts';
 import { STUBBORN } from './stubborn.ts';
 
 const fixture = useFixture();

@@ -11,7 +11,8 @@ const fixture = useFixture();
 const LEADER = 'leasehold.dev/leader';
 const SERVICES = { apiGroups: [''], resources: ['services'], verbs: ['list'] };
 const NEEDED = [
-  ...[...OPERATOR_RULES, SERVICES],
+  ...OPERATOR_RULES,
+  SERVICES,
   { apiGroups: [''], resources: ['pods'], verbs: ['patch'] },
   { apiGroups: ['discovery.k8s.io'], resources: ['endpointslices'], verbs: ['list'] },
 ];

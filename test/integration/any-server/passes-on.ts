@@ -7,8 +7,10 @@ export function passesOn(start: (...command: readonly string[]) => Program): voi
     const program = start('sh', '-c', 'cat; echo bad >&2; exit 7');
     program.child.stdin?.end('what came in\n');
     expect(await program.finished).toEqual({
-      ...{ code: 7, signal: null },
-      ...{ output: 'what came in\n', errors: 'bad\n' },
+      code: 7,
+      signal: null,
+      output: 'what came in\n',
+      errors: 'bad\n',
     });
   });
 

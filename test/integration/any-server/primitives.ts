@@ -5,7 +5,12 @@ import { formatEntry } from '../../../src/protocol/entry.ts';
 import { HOLDER_PREFIX } from '../../../src/protocol/record.ts';
 import type { Duration, Leasehold, LeaseholdError, OwnedShard } from '../../../src/index.ts';
 import { LONG_TERM } from '../../../harness/util/durations.ts';
-import { leaseNames, leasePath, readLease, type Requester } from '../../../harness/cluster/helpers.ts';
+import {
+  leaseNames,
+  leasePath,
+  readLease,
+  type Requester,
+} from '../../../harness/cluster/helpers.ts';
 
 /** A namespace, and processes that may use locks there. */
 interface Place {

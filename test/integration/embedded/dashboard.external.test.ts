@@ -8,7 +8,10 @@ import { chromium, type Browser, type Page } from 'playwright-core';
 import { beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { runDemo } from '../../../demo/demo.ts';
 import { buildPage } from '../../../scripts/page.ts';
-import { serveDashboard, type ServedDashboard } from '../../../src/dashboard/server/serve-dashboard.ts';
+import {
+  serveDashboard,
+  type ServedDashboard,
+} from '../../../src/dashboard/server/serve-dashboard.ts';
 import { openCluster } from '../../../src/cli-runtime/open-cluster.ts';
 import { setInvocation } from '../../../src/cli-runtime/output/command-line.ts';
 import type { Lease } from '../../../src/protocol/lease.ts';
@@ -107,7 +110,8 @@ async function writeLock(name: string, annotations: Readonly<Record<string, stri
   });
   await send('POST', LEASES, {
     metadata: {
-      ...{ name, labels: { 'leasehold.dev/role': 'lock' } },
+      name,
+      labels: { 'leasehold.dev/role': 'lock' },
       annotations: Object.fromEntries(entries) as Record<string, string>,
     },
     spec: {},
@@ -523,7 +527,11 @@ needs(BROWSER).test(
     const started = Promise.withResolvers<string>();
     const demo = runDemo(
       {
-        ...{ seconds: 60, isPatient: true, seed: 7, terminal: false, folder: folder('page') },
+        seconds: 60,
+        isPatient: true,
+        seed: 7,
+        terminal: false,
+        folder: folder('page'),
         signal: ending.signal,
       },
       ({ event }) => {

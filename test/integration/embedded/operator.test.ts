@@ -7,7 +7,15 @@ import { ApiServer } from '../../../src/testing/index.ts';
 import { useDirectory } from '../../support/directory.ts';
 import { Program, eventually } from '../../../harness/process/program.ts';
 import { needs } from '../../support/conditions.ts';
-import { LOCKS, NAMESPACE, PODS, SESSIONS, populate, putPod, terminated } from '../../../harness/cluster/population.ts';
+import {
+  LOCKS,
+  NAMESPACE,
+  PODS,
+  SESSIONS,
+  populate,
+  putPod,
+  terminated,
+} from '../../../harness/cluster/population.ts';
 
 /**
  * `npm run bench -- operator` measures the 150 that are promised of the built program. Tests run the sources, for which

@@ -39,8 +39,12 @@ onlyIf(isEmbedded).test('the Service of a leader follows it', async () => {
   expect(tickets.map(([, , number]) => number)).toEqual(['1', '2', '3', '1', '2', '3']);
   const [first, later] = [tickets[0], tickets[3]];
   expect(tickets.map(([, , , who]) => who)).toEqual([
-    ...[first?.[3], first?.[3], first?.[3]],
-    ...[later?.[3], later?.[3], later?.[3]],
+    first?.[3],
+    first?.[3],
+    first?.[3],
+    later?.[3],
+    later?.[3],
+    later?.[3],
   ]);
   expect(later?.[3]).not.toBe(first?.[3]);
   expect(BigInt(later?.[1] ?? 0)).toBeGreaterThan(BigInt(first?.[1] ?? 0));

@@ -57,7 +57,10 @@ function changed(): void {
 }
 
 const client = await connect({
-  ...{ kubeconfig, identity, ttl: ttlSeconds * 1_000, ...(restAfter && { restAfter }) },
+  kubeconfig,
+  identity,
+  ttl: ttlSeconds * 1_000,
+  ...(restAfter && { restAfter }),
   onEvent: (event) => {
     if (event.type === 'waiting') waited.add(event.lock);
     else if (event.type === 'session-ended') endedSessions += 1;

@@ -116,7 +116,10 @@ function folder(name: string): string {
 function run(cwd: string, command: string, ...words: readonly string[]): void {
   const env = { ...process.env, ...environment };
   const { status, error, stdout, stderr } = spawnSync(command, words, {
-    ...{ cwd, env, encoding: 'utf8', timeout: 300_000 },
+    cwd,
+    env,
+    encoding: 'utf8',
+    timeout: 300_000,
   });
   if (status === 0) return;
   const reason = error?.message ?? `exit code ${String(status)}`;

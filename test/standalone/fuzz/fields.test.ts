@@ -3,7 +3,12 @@ import { describe, expect, it } from 'vitest';
 import { candidateFields, candidateOf } from '../../../src/protocol/candidates.ts';
 import { WAITS_ANNOTATION } from '../../../src/protocol/lease.ts';
 import { formatMetadata, metadataOf } from '../../../src/protocol/metadata.ts';
-import { formatResizing, isLimit, isPermits, parseResizing } from '../../../src/protocol/permits.ts';
+import {
+  formatResizing,
+  isLimit,
+  isPermits,
+  parseResizing,
+} from '../../../src/protocol/permits.ts';
 import { formatWaits, waitsOf, type Wait } from '../../../src/protocol/waits.ts';
 import { entryWith } from '../unit/leases.ts';
 import { forAll } from './budget.ts';

@@ -28,7 +28,8 @@ const plan: fc.Arbitrary<Plan> = fc.record({
   atMost: length,
   atLeast: length,
   catchUp: fc.constantFrom('skip', 'last'),
-  ...{ retries: fc.constant(3), backoff: length },
+  retries: fc.constant(3),
+  backoff: length,
 });
 const tries = {
   tryNumber: fc.integer({ min: 1, max: 5 }),

@@ -1,6 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { barrierKind, type BarrierOperation, type Joined } from '../../../src/primitives/state/barrier-kind.ts';
+import {
+  barrierKind,
+  type BarrierOperation,
+  type Joined,
+} from '../../../src/primitives/state/barrier-kind.ts';
 import { isLeaseholdError } from '../../../src/util/errors.ts';
 import type { Lease } from '../../../src/protocol/lease.ts';
 import { leaseName } from '../../../src/protocol/lease-name.ts';

@@ -5,7 +5,10 @@ import { Command } from 'commander';
 import ts from 'typescript';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { COMMANDS } from '../../../src/cli/commands.ts';
-import { addClusterOptions, type ClusterFlags } from '../../../src/cli-runtime/connection-options.ts';
+import {
+  addClusterOptions,
+  type ClusterFlags,
+} from '../../../src/cli-runtime/connection-options.ts';
 import { openCluster } from '../../../src/cli-runtime/open-cluster.ts';
 import {
   cmd,
@@ -113,7 +116,9 @@ describe('a suggested command', () => {
     const [first, second] = [cmd`leasehold describe ${"a; b's"}`, cmd`kubectl delete pod web-1`];
     expect(wrapped(`-> ${first}; if it still hangs after that: ${second}`, 20)).toEqual([
       ...['->', `${first};`],
-      ...['if it still hangs', 'after that:', second],
+      'if it still hangs',
+      'after that:',
+      second,
     ]);
   });
 });

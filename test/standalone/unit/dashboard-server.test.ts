@@ -10,7 +10,10 @@ import { listen, transportTo } from './local-server.ts';
 const LEASES = '/apis/coordination.k8s.io/v1';
 const LOCK = {
   metadata: {
-    ...{ name: 'invoices', namespace: 'default', uid: 'x', resourceVersion: '5' },
+    name: 'invoices',
+    namespace: 'default',
+    uid: 'x',
+    resourceVersion: '5',
     labels: { 'leasehold.dev/role': 'lock' },
     annotations: { 'holder.leasehold.dev/0a-1': 'v=1 session=a uid=a ttl=15 mode=exclusive' },
   },

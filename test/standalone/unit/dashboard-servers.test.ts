@@ -88,7 +88,10 @@ describe('a lock of a lock server', () => {
   const told = {
     lock: 'order-17',
     holders: [{ ...held, data: null, fence: '5', asked: null, since: AT - 60_000 }],
-    ...{ holding: 1, weight: 1, queue: [], waiting: 250 },
+    holding: 1,
+    weight: 1,
+    queue: [],
+    waiting: 250,
   };
 
   /** Lock servers of which only `orders` answers, in virtual time. */

@@ -74,7 +74,9 @@ function look(picture: Picture, at: number, ...leases: readonly Lease[]) {
 describe('what needs attention', () => {
   const held = (minutes: number) =>
     troubles(
-      ...[session('a'), session('b'), session('c')],
+      session('a'),
+      session('b'),
+      session('c'),
       lock('invoices', ['a', minutes * MINUTE], ['b', minutes * MINUTE], ['c', 10]),
     );
 
@@ -97,14 +99,18 @@ describe('what needs attention', () => {
     const annotations = {
       'schedule.leasehold.dev/plan': '{"v":1,"cron":"0 * * * *","atMostMs":60000,"atLeastMs":0}',
       'schedule.leasehold.dev/paused': JSON.stringify({
-        ...{ since: ago(6 * 60 * MINUTE), by: 'anna', reason: 'migration' },
+        since: ago(6 * 60 * MINUTE),
+        by: 'anna',
+        reason: 'migration',
       }),
     };
     const labels = { 'leasehold.dev/role': 'state' };
     const job = lease('nightly', { labels, annotations, creationTimestamp: ago(90_000) });
     expect(troubles(job)).toMatchObject([
       {
-        ...{ tone: 'warn', state: 'paused', affected: '6 runs skipped' },
+        tone: 'warn',
+        state: 'paused',
+        affected: '6 runs skipped',
         sentence: 'Paused by anna: ‘migration’.',
         action: { repair: 'resume', target: 'nightly' },
       },
@@ -113,13 +119,15 @@ describe('what needs attention', () => {
 
   it('is a deadlock, with all of its Pods to choose from: who has waited for the shortest time first', () => {
     const found = troubles(
-      ...[session('orders'), session('stock')],
+      session('orders'),
+      session('stock'),
       lock('x', ['orders', 400], ['stock', 300]),
       lock('y', ['stock', 400], ['orders', 200]),
     );
     expect(found).toMatchObject([
       {
-        ...{ state: 'deadlock', tone: 'bad' },
+        state: 'deadlock',
+        tone: 'bad',
         locks: expect.arrayContaining([
           { kind: 'lock', namespace: 'ns', name: 'x', lease: 'x' },
           { kind: 'lock', namespace: 'ns', name: 'y', lease: 'y' },
@@ -127,7 +135,10 @@ describe('what needs attention', () => {
         sentence: expect.stringMatching(/^(orders and stock|stock and orders) wait for/) as string,
         since: NOW - 200_000,
         action: {
-          ...{ repair: 'delete-pod', target: 'orders', lock: 'x', waitsFor: 'y' },
+          repair: 'delete-pod',
+          target: 'orders',
+          lock: 'x',
+          waitsFor: 'y',
           choices: [
             { target: 'orders', lock: 'x', waitsFor: 'y', since: NOW - 200_000 },
             { target: 'stock', lock: 'y', waitsFor: 'x', since: NOW - 300_000 },
@@ -162,7 +173,9 @@ describe('what needs attention', () => {
     const known = { ...NOTHING_KNOWN, damage: new Map([['lock/ns/rebuild', damage]]) };
     expect(troublesIn(snapshotOf([edited]), known)).toMatchObject([
       {
-        ...{ tone: 'bad', state: 'blocked', since: at },
+        tone: 'bad',
+        state: 'blocked',
+        since: at,
         sentence: 'Its entry was edited by kubectl-edit and cannot be read. Nobody gets the lock.',
         action: { repair: 'take', target: 'rebuild', attempt: '0a-1' },
       },
@@ -297,8 +310,16 @@ describe('the timeline', () => {
 
 describe('the list', () => {
   const row = (name: string, more: Partial<Row> = {}): Row => ({
-    ...{ kind: 'lock', namespace: 'ns', name, lease: name, state: 'held', tone: 'good' },
-    ...{ who: 'billing-x2kq4', since: null, waiting: 0, words: 'billing-x2kq4-1f9a3c21' },
+    kind: 'lock',
+    namespace: 'ns',
+    name,
+    lease: name,
+    state: 'held',
+    tone: 'good',
+    who: 'billing-x2kq4',
+    since: null,
+    waiting: 0,
+    words: 'billing-x2kq4-1f9a3c21',
     ...more,
   });
   const mapOf = (...all: Row[]) => new Map(all.map((one) => [keyOf(one), one]));
@@ -318,7 +339,9 @@ describe('the list', () => {
 
   it('knows the locks with a queue that does not move: the longest wait first', () => {
     const leases = [
-      ...[session('a'), session('b'), session('dead', 400)],
+      session('a'),
+      session('b'),
+      session('dead', 400),
       lock('short', ['a', 90], ['b', 3]),
       lock('long', ['a', 90], ['b', 30], ['b', 50]),
       lock('longer', ['a', 90], ['b', 55]),
@@ -331,7 +354,10 @@ describe('the list', () => {
   it('takes changes, and keeps its rows in place under the pointer', () => {
     const before = mapOf(row('a'), row('b'), row('c'));
     const news: News = {
-      ...{ at: NOW, link: { works: true, since: null, why: '' }, isAll: false, touched: [] },
+      at: NOW,
+      link: { works: true, since: null, why: '' },
+      isAll: false,
+      touched: [],
       rows: [row('b', { state: 'free' }), row('aa')],
       gone: [keyOf(row('a'))],
     };
@@ -391,16 +417,25 @@ const LEASE = 'lock-tfstate-staging-network';
 /** A Lease as the backend `kubernetes` writes it. Without a holder, the state is not locked. */
 function state(holder: string | undefined, minutes = 0, manager = 'HashiCorp'): Lease {
   const info = {
-    ...{ ID: holder, Operation: 'OperationTypeApply', Info: '', Who: 'anna@ci-7' },
-    ...{ Version: '1.9.5', Created: ago(minutes * MINUTE), Path: '' },
+    ID: holder,
+    Operation: 'OperationTypeApply',
+    Info: '',
+    Who: 'anna@ci-7',
+    Version: '1.9.5',
+    Created: ago(minutes * MINUTE),
+    Path: '',
   };
   const annotations = { 'app.terraform.io/lock-info': JSON.stringify(info) };
   const fieldsV1 = { 'f:spec': { 'f:holderIdentity': {} } };
   return {
     metadata: {
-      ...{ name: LEASE, namespace: 'infra', uid: 'x' },
+      name: LEASE,
+      namespace: 'infra',
+      uid: 'x',
       labels: {
-        ...{ tfstate: 'true', tfstateSecretSuffix: 'network', tfstateWorkspace: 'staging' },
+        tfstate: 'true',
+        tfstateSecretSuffix: 'network',
+        tfstateWorkspace: 'staging',
         'app.kubernetes.io/managed-by': 'terraform',
       },
       ...(holder === undefined ? {} : { annotations, managedFields: [{ manager, fieldsV1 }] }),
@@ -414,8 +449,12 @@ describe('a state of Terraform', () => {
     const { rows, troubles } = look(new Picture(), NOW, state(ID, 5));
     expect(rows).toMatchObject([
       {
-        ...{ kind: 'terraform', name: 'tfstate-staging-network', lease: LEASE, who: 'anna@ci-7' },
-        ...{ since: NOW - 300_000, command: `TF_WORKSPACE=staging terraform force-unlock ${ID}` },
+        kind: 'terraform',
+        name: 'tfstate-staging-network',
+        lease: LEASE,
+        who: 'anna@ci-7',
+        since: NOW - 300_000,
+        command: `TF_WORKSPACE=staging terraform force-unlock ${ID}`,
       },
     ]);
     expect(troubles).toEqual([]);
@@ -426,7 +465,9 @@ describe('a state of Terraform', () => {
     const picture = new Picture();
     expect(look(picture, NOW, state(ID, 180, 'OpenTofu')).troubles).toMatchObject([
       {
-        ...{ tone: 'warn', state: 'state locked', since: NOW - 180 * 60_000 },
+        tone: 'warn',
+        state: 'state locked',
+        since: NOW - 180 * 60_000,
         sentence: expect.stringMatching(/^anna@ci-7 locked it for apply\./) as string,
         command: `TF_WORKSPACE=staging tofu force-unlock ${ID}`,
       },

@@ -134,7 +134,9 @@ describe('Leases', () => {
 
   it('tell of sessions that died, first of those that hold locks', () => {
     const [silent] = check(
-      ...[session('a-1', 16), session('b-1', 15), session('c-1', 400)],
+      session('a-1', 16),
+      session('b-1', 15),
+      session('c-1', 400),
       lock('x', { 'holder/1-1': entry('c-1') }),
     );
     expect(silent).toMatchObject({
@@ -329,7 +331,9 @@ describe('what does not move', () => {
     expect(found(20)).toEqual([]);
     expect(found(40)).toMatchObject([
       {
-        ...{ check: 'deadlock', level: 'warning', data: { proof: 'possible' } },
+        check: 'deadlock',
+        level: 'warning',
+        data: { proof: 'possible' },
         message: expect.stringMatching(
           /^deadlock \(possible\): . holds . and waits for ., /,
         ) as string,
@@ -356,8 +360,13 @@ describe('what does not move', () => {
 describe('a lock server', () => {
   const limits = { connections: 100, ofClient: 100, ofLock: 100, ofPartition: 100 };
   const calm: ToldState = {
-    ...{ epoch: 1, isRecovering: false, entries: 79, ofBusiestClient: 79, longestQueue: 79 },
-    ...{ connections: 79, limits },
+    epoch: 1,
+    isRecovering: false,
+    entries: 79,
+    ofBusiestClient: 79,
+    longestQueue: 79,
+    connections: 79,
+    limits,
   };
 
   it('is bad if its only process was killed', async () => {

@@ -6,7 +6,11 @@ import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { kubeconfigAccess } from '../../../src/kube/config/kubeconfig.ts';
 import type { Clock } from '../../../src/util/clock.ts';
 import type { ClusterAccess } from '../../../src/kube/transport/sockets.ts';
-import { createAuthority, createClientCertificate, type KeyPair } from '../../../harness/cluster/certificates.ts';
+import {
+  createAuthority,
+  createClientCertificate,
+  type KeyPair,
+} from '../../../harness/cluster/certificates.ts';
 import { kubeconfigOf } from '../../../harness/cluster/kubeconfig.ts';
 import { filesForTest, type TestFiles } from './local-server.ts';
 import { failure } from './told.ts';

@@ -11,11 +11,16 @@ import { filesForTest } from './local-server.ts';
 type Failed = Exclude<Outcome<unknown>, { kind: 'done' }>;
 
 const unanswered = (code: string): Failed => ({
-  ...{ kind: 'unknown', sent: false, retryAfter: undefined },
+  kind: 'unknown',
+  sent: false,
+  retryAfter: undefined,
   error: Object.assign(new Error(code), { code }),
 });
 const answered = (status: number): Failed => ({
-  ...{ kind: 'unknown', sent: true, retryAfter: undefined, status },
+  kind: 'unknown',
+  sent: true,
+  retryAfter: undefined,
+  status,
   error: new Error(`HTTP ${String(status)}`),
 });
 

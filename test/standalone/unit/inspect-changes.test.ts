@@ -62,7 +62,10 @@ describe('of a lock is told', () => {
     write(lock('b'));
     remove(lock('b'));
     const of = (process: string): object => ({
-      ...{ name: 'lock', attempt: `${process}-1`, session: `${process}-0`, process },
+      name: 'lock',
+      attempt: `${process}-1`,
+      session: `${process}-0`,
+      process,
       mode: 'exclusive',
     });
     expect(told()).toEqual([

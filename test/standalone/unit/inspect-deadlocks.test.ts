@@ -71,7 +71,10 @@ describe('ls --deadlocks', () => {
 
   it('sees what is held in another namespace', () => {
     const all = found(
-      ...[lock('ns/x', 'a', 'b'), lock('other/y', 'b', 'a'), session('a', 'other'), session('b')],
+      lock('ns/x', 'a', 'b'),
+      lock('other/y', 'b', 'a'),
+      session('a', 'other'),
+      session('b'),
       session('a', 'ns', [{ kind: 'awaited', lock: 'other/y', holds: 'ns/x' }]),
       session('b', 'other', [{ kind: 'yields', lock: 'ns/x', holds: 'other/y' }]),
     );

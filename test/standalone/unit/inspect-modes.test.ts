@@ -195,7 +195,8 @@ describe('what several hold', () => {
       queue: [{ permits: 1 }],
     });
     expect(viewOf(lock('config', [reader('a', 8)]))).toMatchObject({
-      ...{ mode: 'shared', permits: null },
+      mode: 'shared',
+      permits: null,
       holders: [{ mode: 'shared', permits: null, statedPermits: null }],
     });
     // Somebody has changed the number for programs that stated another one.

@@ -2,7 +2,12 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { jsonListLines } from '../../../src/cli-runtime/output/json.ts';
 import { tableLines, type Column } from '../../../src/cli-runtime/output/table.ts';
-import { durationText, printable, shortened, widthOf } from '../../../src/cli-runtime/output/text.ts';
+import {
+  durationText,
+  printable,
+  shortened,
+  widthOf,
+} from '../../../src/cli-runtime/output/text.ts';
 
 const plain = (_: string, text: string): string => text;
 

@@ -1,7 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import type { Lease } from '../../../src/protocol/lease.ts';
 import { parseSchedule, type Plan, type RunEntry } from '../../../src/protocol/schedule.ts';
-import { newSchedule, withEnd, withPausing, withRun } from '../../../src/protocol/schedule-writes.ts';
+import {
+  newSchedule,
+  withEnd,
+  withPausing,
+  withRun,
+} from '../../../src/protocol/schedule-writes.ts';
 import type { ScheduleView } from '../../../src/inspect/views.ts';
 import {
   PLAN as FREQUENT,
@@ -17,16 +22,26 @@ const NAME = { lease: 'nightly', original: 'nightly' };
 
 const PLAN: Plan = {
   ...FREQUENT,
-  ...{ every: undefined, cron: '0 3 * * *', timeZone: 'Europe/Berlin' },
-  ...{ atMost: 600_000, atLeast: 30_000 },
+  every: undefined,
+  cron: '0 3 * * *',
+  timeZone: 'Europe/Berlin',
+  atMost: 600_000,
+  atLeast: 30_000,
 };
 const FAILED = lastRun(TICK, {
-  ...{ began: TICK + 20, ended: TICK + 41_020, session: 'billing-1f9a3c21' },
-  ...{ outcome: 'failed', message: 'no\u001b[31m paper' },
+  began: TICK + 20,
+  ended: TICK + 41_020,
+  session: 'billing-1f9a3c21',
+  outcome: 'failed',
+  message: 'no\u001b[31m paper',
 });
 const RUN: RunEntry = {
-  ...{ ...FAILED, id: '1f9a3c21-1', sessionUid: 'uid-billing-1f9a3c21', ttl: 15 },
-  ...{ atMost: 600_000, fence: 65_536n },
+  ...FAILED,
+  id: '1f9a3c21-1',
+  sessionUid: 'uid-billing-1f9a3c21',
+  ttl: 15,
+  atMost: 600_000,
+  fence: 65_536n,
 };
 
 function stored(lease: Lease): Lease {
@@ -50,8 +65,11 @@ describe('a schedule', () => {
   it('that was never run says when it will be', () => {
     const { view, table, lines } = shown(made);
     expect(view).toMatchObject({
-      ...{ state: 'idle', last: null, run: null },
-      ...{ next: '2026-11-22T02:00:00.000Z', nextSeconds: 16.5 * 3_600 - 13 },
+      state: 'idle',
+      last: null,
+      run: null,
+      next: '2026-11-22T02:00:00.000Z',
+      nextSeconds: 16.5 * 3_600 - 13,
     });
     expect(table).toEqual([
       'SCHEDULE  STATE  LAST  OUTCOME  BY  NEXT  WHEN                     TOOK  LEASE',
@@ -75,10 +93,17 @@ describe('a schedule', () => {
   it('says how the last run ended, without letting it steer the terminal', () => {
     const { view, table, lines } = shown(failed);
     expect(view.last).toEqual({
-      ...{ tick: '2026-11-21T02:00:00.000Z', began: '2026-11-21T02:00:00.020Z' },
-      ...{ beganAgoSeconds: 27_012, ended: '2026-11-21T02:00:41.020Z', tookSeconds: 41 },
-      ...{ process: 'billing-x2kq4', session: 'billing-1f9a3c21', outcome: 'failed' },
-      ...{ message: 'no\u001b[31m paper', tryNumber: 1, triggered: false },
+      tick: '2026-11-21T02:00:00.000Z',
+      began: '2026-11-21T02:00:00.020Z',
+      beganAgoSeconds: 27_012,
+      ended: '2026-11-21T02:00:41.020Z',
+      tookSeconds: 41,
+      process: 'billing-x2kq4',
+      session: 'billing-1f9a3c21',
+      outcome: 'failed',
+      message: 'no\u001b[31m paper',
+      tryNumber: 1,
+      triggered: false,
     });
     expect(table[1]).toMatch(/^nightly +idle +7h30m ago +failed +billing-x2kq4 +16h /);
     expect(lines).toContain(String.raw`Last run    failed: no\u{1b}[31m paper`);
@@ -133,8 +158,11 @@ describe('a schedule', () => {
     const pausing = { since: TICK, until: undefined, ...who };
     const { view, table, lines } = shown(stored(withPausing(parseSchedule(failed), pausing)));
     expect(view).toMatchObject({
-      ...{ state: 'idle', paused: true, pausedSince: '2026-11-21T02:00:00.000Z' },
-      ...{ pausedBy: 'mia', pausedReason: who.reason },
+      state: 'idle',
+      paused: true,
+      pausedSince: '2026-11-21T02:00:00.000Z',
+      pausedBy: 'mia',
+      pausedReason: who.reason,
     });
     expect(table[1]).toMatch(/^nightly +paused +7h30m ago +failed +billing-x2kq4 +- /);
     expect(lines).toContain(

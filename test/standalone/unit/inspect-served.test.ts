@@ -8,7 +8,14 @@ import { AT, described } from './leases.ts';
 
 function entry(session: string, id: number, more: Partial<ToldEntry> = {}): ToldEntry {
   return {
-    ...{ session, id, mode: 'exclusive', weight: 1, of: 1, data: null, fence: null, asked: null },
+    session,
+    id,
+    mode: 'exclusive',
+    weight: 1,
+    of: 1,
+    data: null,
+    fence: null,
+    asked: null,
     since: AT - 60_000,
     ...more,
   };

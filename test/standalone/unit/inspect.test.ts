@@ -31,8 +31,15 @@ describe('any Lease', () => {
     fc.constantFrom('plan', 'run', 'last').map((word) => `schedule.leasehold.dev/${word}`),
   );
   const plan = {
-    ...{ v: fc.nat(2), everyMs: fc.integer(), cron: text, timeZone: text, atMostMs: fc.nat() },
-    ...{ atLeastMs: fc.nat(), attempt: text, tick: text, outcome: text },
+    v: fc.nat(2),
+    everyMs: fc.integer(),
+    cron: text,
+    timeZone: text,
+    atMostMs: fc.nat(),
+    atLeastMs: fc.nat(),
+    attempt: text,
+    tick: text,
+    outcome: text,
   };
   const value = fc.oneof(
     text,
@@ -96,8 +103,12 @@ describe('a lock', () => {
     expect(view).toMatchObject({ state: 'held', longestWaitSeconds: 20 });
     expect(view.holders).toMatchObject([
       {
-        ...{ session: 's-aa', sessionState: 'live', process: 's', heldSeconds: 60 },
-        ...{ sessionRemainingSeconds: 11, sessionAgeSeconds: 100 },
+        session: 's-aa',
+        sessionState: 'live',
+        process: 's',
+        heldSeconds: 60,
+        sessionRemainingSeconds: 11,
+        sessionAgeSeconds: 100,
       },
     ]);
     expect(view.queue).toMatchObject([
@@ -119,7 +130,9 @@ describe('a lock', () => {
   it('is blocked by a holder that cannot be read, and nothing else is', () => {
     const view = lockView(lock('lock', { ...held, 'holder/bb-1': 'v=0' }), session('s-aa'));
     expect(view).toMatchObject({
-      ...{ state: 'unreadable', unreadableHolders: ['bb-1'], probableHolders: [] },
+      state: 'unreadable',
+      unreadableHolders: ['bb-1'],
+      probableHolders: [],
     });
     const lost = lockView(lock('lock', { 'holder/aa-1': 'v=0' }), session('s-aa'));
     expect(lost.probableHolders).toMatchObject([
@@ -175,8 +188,11 @@ describe('a session', () => {
 
 describe('an election', () => {
   const led = {
-    ...{ holderIdentity: 'a', leaseDurationSeconds: 15, leaseTransitions: 3 },
-    ...{ acquireTime: ago(50), renewTime: ago(2) },
+    holderIdentity: 'a',
+    leaseDurationSeconds: 15,
+    leaseTransitions: 3,
+    acquireTime: ago(50),
+    renewTime: ago(2),
   };
 
   it.each([
@@ -210,7 +226,8 @@ describe('an election', () => {
     });
     const [view] = views(told, list, session('s-aa', 2));
     expect(view).toMatchObject({
-      ...{ value: 'v', priority: 2 },
+      value: 'v',
+      priority: 2,
       candidates: [
         { ...b, session: 'gone', sessionState: 'missing' },
         { ...a, session: 's-aa', sessionState: 'live' },

@@ -28,7 +28,12 @@ it('a job is late a minute after the first tick that nobody has begun', () => {
   expect(troubles(35, { last })).toEqual([['late', 10]]);
   expect(troubles(35, { last, plan: { ...PLAN, atLeast: 15 * MINUTE } })).toEqual([['late', 20]]);
   const run: RunEntry = {
-    ...{ ...last, id: '1f9a3c21-1', sessionUid: 'uid', ttl: 15, fence: 1n, atMost: 12 * MINUTE },
+    ...last,
+    id: '1f9a3c21-1',
+    sessionUid: 'uid',
+    ttl: 15,
+    fence: 1n,
+    atMost: 12 * MINUTE,
   };
   expect(troubles(21, { run })).toEqual([]);
   expect(troubles(35, { run })).toEqual([['late', 20]]);

@@ -5,7 +5,11 @@ import { kubeconfigAccess } from '../../../src/kube/config/kubeconfig.ts';
 import { readKubeconfig } from '../../../src/kube/config/kubeconfig-file.ts';
 import type { Clock } from '../../../src/util/clock.ts';
 import type { ClusterAccess } from '../../../src/kube/transport/sockets.ts';
-import { createAuthority, createClientCertificate, type KeyPair } from '../../../harness/cluster/certificates.ts';
+import {
+  createAuthority,
+  createClientCertificate,
+  type KeyPair,
+} from '../../../harness/cluster/certificates.ts';
 import { filesForTest, type TestFiles } from './local-server.ts';
 import { failure } from './told.ts';
 

@@ -172,7 +172,8 @@ describe('a watch that is behind', () => {
     let due = (): void => undefined;
     let reads = 0;
     const clock = {
-      ...{ now: () => 0, wall: () => 0 },
+      now: () => 0,
+      wall: () => 0,
       schedule: (_: number, task: () => void) => {
         due = task;
         return () => (due = () => undefined);

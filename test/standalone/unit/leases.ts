@@ -68,16 +68,30 @@ export function lock(
 
 /** Of a job that runs every ten minutes. */
 export const PLAN: Plan = {
-  ...{ every: 600_000, cron: undefined, timeZone: undefined, catchUp: 'skip' },
-  ...{ atMost: 300_000, atLeast: 0, retries: 0, backoff: 0 },
+  every: 600_000,
+  cron: undefined,
+  timeZone: undefined,
+  catchUp: 'skip',
+  atMost: 300_000,
+  atLeast: 0,
+  retries: 0,
+  backoff: 0,
 };
 
 /** A run that has taken a minute. */
 export function lastRun(tick: number, more: Partial<LastRun> = {}): LastRun {
   return {
-    ...{ tick, began: tick, ended: tick + 60_000, outcome: 'done', message: undefined },
-    ...{ process: 'billing-x2kq4', session: 'billing-x2kq4-1f9a3c21' },
-    ...{ tryNumber: 1, retries: 0, firstBegan: undefined, request: undefined },
+    tick,
+    began: tick,
+    ended: tick + 60_000,
+    outcome: 'done',
+    message: undefined,
+    process: 'billing-x2kq4',
+    session: 'billing-x2kq4-1f9a3c21',
+    tryNumber: 1,
+    retries: 0,
+    firstBegan: undefined,
+    request: undefined,
     ...more,
   };
 }

@@ -16,7 +16,9 @@ import { refused } from '../sim/world/answers.ts';
 async function setUp(ttl: `${number}s` = '15s') {
   const time = new VirtualTime();
   const handler = new ApiHandler({
-    ...{ clock: new Host(time), random: () => 0.5, tokenKey: 'test' },
+    clock: new Host(time),
+    random: () => 0.5,
+    tokenKey: 'test',
     initialResourceVersion: 1763596440927791001n,
   });
   const holder = new TestProcess(

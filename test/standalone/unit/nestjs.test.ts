@@ -422,8 +422,11 @@ describe('the module', () => {
     await cluster.advance('1h');
     await cluster.settled(app.close());
     expect(said).toEqual([
-      ...['the provider has started', 'the job starts'],
-      ...['the last query', 'the database closes', 'the client works'],
+      'the provider has started',
+      'the job starts',
+      'the last query',
+      'the database closes',
+      'the client works',
     ]);
   });
 
@@ -455,7 +458,8 @@ describe('the module', () => {
     class Application {}
     const open = (isKept: (one: object) => boolean): Promise<INestApplicationContext> => {
       const options: Partial<Options> = {
-        ...{ logger: false, abortOnError: false },
+        logger: false,
+        abortOnError: false,
         instrument: {
           instanceDecorator: (one) =>
             typeof one === 'object' && one && !isKept(one) ? new Proxy(one, {}) : one,

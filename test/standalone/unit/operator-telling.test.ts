@@ -2,10 +2,7 @@ import { createServer } from 'node:http';
 import { Gauge, Registry } from 'prom-client';
 import { afterEach, describe, expect, it } from 'vitest';
 import { systemClock } from '../../../src/kube/system-clock.ts';
-import {
-  checkOperatorPermissions,
-  CountingTransport,
-} from '../../../src/operator/run-operator.ts';
+import { checkOperatorPermissions, CountingTransport } from '../../../src/operator/run-operator.ts';
 import { operatorLog, type Report } from '../../../src/operator/report.ts';
 import { Metrics } from '../../../src/operator/metrics.ts';
 import { serveProbes } from '../../../src/operator/probe-server.ts';

@@ -6,7 +6,10 @@ import { systemClock } from '../../../src/kube/system-clock.ts';
 import { connect, type LeaseholdEvent } from '../../../src/index.ts';
 import { Transport } from '../../../src/kube/transport/transport.ts';
 import { ApiServer } from '../../../src/testing/index.ts';
-import { createAuthority, createServingCertificate } from '../../../harness/cluster/certificates.ts';
+import {
+  createAuthority,
+  createServingCertificate,
+} from '../../../harness/cluster/certificates.ts';
 import { kubeconfigOf } from '../../../harness/cluster/kubeconfig.ts';
 import { httpProxy, socksProxy, type LocalProxy } from './local-proxy.ts';
 import { filesForTest, listen } from './local-server.ts';

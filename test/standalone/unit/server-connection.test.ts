@@ -6,12 +6,17 @@ import { VirtualTime } from '../../../src/testing/virtual/time.ts';
 it('says nothing for partitions that another server may own', () => {
   const said: string[] = [];
   const channel = {
-    ...{ backlog: 0, write: (text: string) => said.push(text) },
-    ...{ end: () => said.push('end'), destroy: () => said.push('broken') },
-    ...{ pause: () => undefined, resume: () => undefined },
+    backlog: 0,
+    write: (text: string) => said.push(text),
+    end: () => said.push('end'),
+    destroy: () => said.push('broken'),
+    pause: () => undefined,
+    resume: () => undefined,
   };
   const owner = {
-    ...{ heard: () => undefined, message: () => undefined, closed: () => undefined },
+    heard: () => undefined,
+    message: () => undefined,
+    closed: () => undefined,
     mayAnswerFor: (partitions: number) => (partitions & 4) === 0,
   };
   const connection = new Connection(channel, owner, new Host(new VirtualTime()));

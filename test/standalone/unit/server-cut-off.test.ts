@@ -8,8 +8,15 @@ import { VirtualTime } from '../../../src/testing/virtual/time.ts';
 
 function server(address: string, pod: string | null, remainingSeconds = 5): StatusEntry {
   return {
-    ...{ process: 'a', session: 'a-1', since: null, mode: 'shared', permits: null, fence: null },
-    ...{ pod, remainingSeconds, metadata: { address, key: 'k' } },
+    process: 'a',
+    session: 'a-1',
+    since: null,
+    mode: 'shared',
+    permits: null,
+    fence: null,
+    pod,
+    remainingSeconds,
+    metadata: { address, key: 'k' },
   };
 }
 
@@ -23,12 +30,19 @@ function outside(servers: StatusEntry[], ...reachable: string[]) {
     });
     const ignore = (): void => undefined;
     return {
-      ...{ write: ignore, pause: ignore, resume: ignore, end: ignore, destroy: ignore },
+      write: ignore,
+      pause: ignore,
+      resume: ignore,
+      end: ignore,
+      destroy: ignore,
       backlog: 0,
     };
   };
   const place = {
-    ...{ name: 'orders', namespace: 'shop', clock: new Host(time), network: { dial } },
+    name: 'orders',
+    namespace: 'shop',
+    clock: new Host(time),
+    network: { dial },
     servers: () => Promise.resolve(servers),
   };
   const end = new AbortController();

@@ -21,7 +21,10 @@ class TestHost {
   constructor(limits = LIMITS, memory = new MemoryBudget()) {
     const clock = new Machine(this.time);
     this.host = new Host({
-      ...{ clock, limits, memory, ttl: 12_500 },
+      clock,
+      limits,
+      memory,
+      ttl: 12_500,
       isGenuine: async () => {
         this.reads += 1;
         this.#reading += 1;
@@ -49,8 +52,11 @@ class TestHost {
       write: (text) => {
         for (const line of text.trim().split('\n')) heard.push(JSON.parse(line) as unknown[]);
       },
-      ...{ backlog: 0, pause: () => undefined, resume: () => undefined },
-      ...{ end: close, destroy: close },
+      backlog: 0,
+      pause: () => undefined,
+      resume: () => undefined,
+      end: close,
+      destroy: close,
     });
     return connection;
   }
@@ -67,7 +73,11 @@ function hi(session: string, connection = 1): unknown[] {
 
 describe('a lock server whose locks fill its memory', () => {
   const request = (id: number): unknown[] => [
-    ...[id, `order-${String(id)}`, 'exclusive', 1, 1],
+    id,
+    `order-${String(id)}`,
+    'exclusive',
+    1,
+    1,
     JSON.stringify({ note: 'x'.repeat(2_000) }),
   ];
 
@@ -90,7 +100,10 @@ describe('a lock server whose locks fill its memory', () => {
     expect(server.host.figures.entries).toBeGreaterThan(2_900);
     expect(server.host.figures.entries).toBeLessThan(3_100);
     expect(client.heard.at(-1)).toEqual([
-      ...['no', 3, 4_000, 'SERVER_LIMIT'],
+      'no',
+      3,
+      4_000,
+      'SERVER_LIMIT',
       expect.stringContaining('memory'),
     ]);
     client.say(['free', 3, 1], ['free', 3, 2], ['get', 3, ...request(4_001)]);
@@ -123,7 +136,9 @@ describe('the connections of a lock server', () => {
     // Also while it recovers.
     server.host.begin(
       { number: 3, epoch: 7, isValid: () => true },
-      ...[undefined, 60_000, () => undefined],
+      undefined,
+      60_000,
+      () => undefined,
     );
     await server.time.advance(8_000);
     expect(silent.filter(({ isOpen }) => isOpen)).toEqual([]);

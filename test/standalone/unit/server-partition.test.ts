@@ -1,5 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { formatClients, parseClients, type Clients } from '../../../src/lock-server/server/awaited.ts';
+import {
+  formatClients,
+  parseClients,
+  type Clients,
+} from '../../../src/lock-server/server/awaited.ts';
 import { hashOf, type LockRequest, type Claim } from '../../../src/lock-server/server/messages.ts';
 import { Partition } from '../../../src/lock-server/server/partition.ts';
 
@@ -15,7 +19,10 @@ function claim(id: number, lock: string, counter = id): Claim {
 function after(awaited?: Clients): { partition: Partition; heard: unknown[][] } {
   const heard: unknown[][] = [];
   const partition = new Partition({
-    ...{ number: 0, epoch: 9, awaited, wall: () => 0 },
+    number: 0,
+    epoch: 9,
+    awaited,
+    wall: () => 0,
     limits: { ofClient: 10, ofLock: 10, ofPartition: 10 },
     counts: { granted: 0, refused: 0 },
     tell: (client, message) => heard.push([client, ...message]),

@@ -132,7 +132,9 @@ describe('status() tells who has it and who waits, and writes nothing', () => {
       await seen(viewer.barrier('b', { parties: 3 }).status()),
     ];
     expect((await states()).map(({ state }) => state)).toEqual([
-      ...['0', '2 of 2 left', '0 of 3 arrived'],
+      '0',
+      '2 of 2 left',
+      '0 of 3 arrived',
     ]);
     await one.counter('n').add(5);
     await one.latch('l', { count: 2 }).countDown(2);

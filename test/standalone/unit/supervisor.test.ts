@@ -1,7 +1,11 @@
 import { existsSync, readdirSync, rmSync, symlinkSync, watch, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { announcementOf, pidNamespace, type Announcement } from '../../../src/client/announcement.ts';
+import {
+  announcementOf,
+  pidNamespace,
+  type Announcement,
+} from '../../../src/client/announcement.ts';
 import type { Cluster } from '../../../src/kube/cluster.ts';
 import { sealed } from '../../../src/client/sealed-lease.ts';
 import { systemClock } from '../../../src/kube/system-clock.ts';

@@ -56,10 +56,13 @@ describe('a counter', () => {
     for (const process of [b, a, a, a]) await time.settled(orders(process).add(1));
     expect(stored(world)).toBe('9');
     expect(world.requestsOn(NAME, from)).toEqual([
-      ...['b get', 'b replace'],
-      ...['a get', 'a replace'],
+      'b get',
+      'b replace',
+      'a get',
+      'a replace',
       // It finds that nobody else has written.
-      ...['a get', 'a replace'],
+      'a get',
+      'a replace',
       'a replace',
     ]);
   });

@@ -147,7 +147,12 @@ describe('a client of lock servers', () => {
     ) ?? ['', ''];
     // Of the same session, so that nobody takes them for dead.
     const others = [
-      ...['"[orders-0:7118]:7118"', '"[[fd00::7]]:7118"', '"10.0.0.1:99999"', '""', '7', 'null'],
+      '"[orders-0:7118]:7118"',
+      '"[[fd00::7]]:7118"',
+      '"10.0.0.1:99999"',
+      '""',
+      '7',
+      'null',
       '"\\u0000:1"',
     ].map((address, n): [string, string] => [
       // Before the server's own.

@@ -15,7 +15,11 @@ async function given<T>(begin: (quiet: VirtualProcess, other: VirtualProcess) =>
   const begun = await time.settled(begin(quiet, other));
   await time.advance(2 * MINUTE);
   return {
-    ...{ world, time, quiet, other, begun },
+    world,
+    time,
+    quiet,
+    other,
+    begun,
     /** The next server owns the partition soon. */
     crash: async (client: (process: VirtualProcess) => void): Promise<void> => {
       await world.serveFor('next', 1_500);

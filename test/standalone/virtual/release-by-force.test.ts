@@ -20,7 +20,9 @@ function onCall(world: World) {
   const { time } = world;
   const find = (attempt?: string) => time.settled(findHolder(workshop, 'x', attempt));
   return {
-    ...{ workshop, host, find },
+    workshop,
+    host,
+    find,
     look: async (attempt?: string) => must((await find(attempt)).holder),
     release: (holder: Holder, limit?: number) =>
       time.settled(releaseHolder(workshop, holder), limit),
@@ -160,7 +162,9 @@ describe('release by force', () => {
       const { world, next, op, holder } = await seen({ isAwaited });
       world.injectOnce(on('op', verb, 'x'), { kind: 'lose-answer', after: 50 });
       expect(await op.release(holder)).toMatchObject({
-        ...{ kind: 'released', deleted: !isAwaited, confirmed: false },
+        kind: 'released',
+        deleted: !isAwaited,
+        confirmed: false,
         granted: isAwaited ? [{}] : [],
       });
       if (isAwaited) expect((await next(100)).valid).toBe(true);

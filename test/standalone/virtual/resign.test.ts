@@ -217,7 +217,8 @@ describe('whoever asks', () => {
     const asked = await act(askToResign);
     expect(asked.kind).toBe('written');
     expect(await time.settled(next(asked))).toMatchObject({
-      ...{ kind: 'resigned', lease: { spec: { holderIdentity: 'b_1' } } },
+      kind: 'resigned',
+      lease: { spec: { holderIdentity: 'b_1' } },
     });
   });
 

@@ -57,7 +57,11 @@ describe('a semaphore that is resized', () => {
     expect(semaphore).toMatchObject({ stated: 2, limit: 2 });
     const spec = structuredClone(peek(world, 'gpu').spec);
     expect(await world.resize(semaphore, 4)).toMatchObject({
-      ...{ kind: 'resized', created: false, deleted: false, confirmed: true, lease: { spec } },
+      kind: 'resized',
+      created: false,
+      deleted: false,
+      confirmed: true,
+      lease: { spec },
     });
     expect(world.requestsOn('gpu', before).filter((sent) => sent.startsWith('op'))).toEqual([
       'op get',
@@ -173,7 +177,9 @@ describe('a semaphore that is resized', () => {
       if (verb === 'remove') await world.lookAndResize(3, 2);
       world.injectOnce(on('op', verb, 'gpu'), { kind: 'lose-answer', after: 50 });
       expect(await world.lookAndResize(verb === 'remove' ? 2 : 4, 2)).toMatchObject({
-        ...{ kind: 'resized', created: verb === 'create', deleted: verb === 'remove' },
+        kind: 'resized',
+        created: verb === 'create',
+        deleted: verb === 'remove',
         confirmed: false,
       });
     },

@@ -18,7 +18,16 @@ async function seen(locks = ['x'], world = new World()) {
   const session = await present(world, workshop, 'a');
   const { name, uid = '' } = session.lease.metadata;
   return {
-    ...{ world, time, a, b, held, workshop, list, session, name, uid },
+    world,
+    time,
+    a,
+    b,
+    held,
+    workshop,
+    list,
+    session,
+    name,
+    uid,
     observe: () => time.settled(observeSession(workshop, session)),
     revoke: (isAlive: boolean) => time.settled(revoke(workshop, session, isAlive)),
     settle: () => time.settled(settleLocks(workshop, list, { name, uid }), 10_000),

@@ -14,7 +14,10 @@ import {
 
 const patient: Partial<Settings> = { retryCount: 20, retryDelay: 50, retryJitter: 50 };
 const all: Settings = {
-  ...{ ...patient, driftFactor: 0.01, automaticExtensionThreshold: 500, db: 0 },
+  ...patient,
+  driftFactor: 0.01,
+  automaticExtensionThreshold: 500,
+  db: 0,
 };
 
 /** Typed in all the ways in which programs name the types. */
@@ -59,7 +62,9 @@ async function refusalOf(refused: Promise<unknown>): Promise<ExecutionError> {
 
 function tell({ membershipSize, quorumSize, votesFor, votesAgainst }: ExecutionStats): void {
   const votes: ClientExecutionResult[] = [...votesFor].map((client) => ({
-    ...{ client, vote: 'for', value: 1 },
+    client,
+    vote: 'for',
+    value: 1,
   }));
   for (const [client, error] of votesAgainst) votes.push({ client, vote: 'against', error });
   if (votes.length < quorumSize || votes.length > membershipSize) throw new Error('no majority');

@@ -1,4 +1,8 @@
-import type { AnnouncedSession, AnnouncedTerm, Announcer } from '../../../../src/kube/lease/announcer.ts';
+import type {
+  AnnouncedSession,
+  AnnouncedTerm,
+  Announcer,
+} from '../../../../src/kube/lease/announcer.ts';
 import type { Lease } from '../../../../src/protocol/lease.ts';
 import { isLeaseholdError } from '../../../../src/util/errors.ts';
 import { leaseApi } from '../../../../src/kube/lease/lease-api.ts';

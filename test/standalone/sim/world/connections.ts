@@ -1,4 +1,8 @@
-import type { Channel, ChannelListener, Network } from '../../../../src/lock-server/server/network.ts';
+import type {
+  Channel,
+  ChannelListener,
+  Network,
+} from '../../../../src/lock-server/server/network.ts';
 import type { Host } from '../../../../src/testing/virtual/host.ts';
 import { Dice } from './dice.ts';
 import type { World } from './world.ts';

@@ -229,8 +229,11 @@ export class VirtualProcess {
     if (known) return known.locks;
     const { works } = this;
     const service = new Service(name, {
-      ...{ sessions: this.#clientSessions, works, parts: this.#parts, status: this.#status },
-      ...{ network: this.#world.connections.of(this) },
+      sessions: this.#clientSessions,
+      works,
+      parts: this.#parts,
+      status: this.#status,
+      network: this.#world.connections.of(this),
       group: (members) => this.groups.group(members),
     });
     const locks = new LockServer(service, `${this.name} ${name}`, (lock) => lock);

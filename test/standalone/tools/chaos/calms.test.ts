@@ -11,7 +11,10 @@ const storms = [
 
 function calms(...stalls: [at: number, until: number, target?: string][]): number[][] {
   const faults = stalls.map(([at, until, target = 'machine']): Fault => ({
-    ...{ kind: 'machine-stall', target, at, until },
+    kind: 'machine-stall',
+    target,
+    at,
+    until,
   }));
   const evidence: Evidence = { processes: [], ttl, storms, faults };
   return calmsOf(evidence).map(({ from, dueAt, until }) => [from, dueAt, until]);

@@ -19,7 +19,12 @@ test('calls and holds are counted by mode, and those beside others of another pr
       ...hold(2, 10, 1_000, 3_000, 1_100),
       { type: 'wait', at: 1_100, call: 3, lock: '', how: 'downgrade', beside: READING },
       {
-        ...{ type: 'held', at: 1_110, call: 3, lock: '', until: 3_000, beside: READING },
+        type: 'held',
+        at: 1_110,
+        call: 3,
+        lock: '',
+        until: 3_000,
+        beside: READING,
         fence: fenceOf(10),
       },
     ]),

@@ -1,6 +1,13 @@
 import { describe, expect, test } from 'vitest';
 import type { Company, Line } from '../../../cluster/chaos/history.ts';
-import { fenceOf, history, hold, killed, rules, type Recorded } from '../../../cluster/chaos/recorded.ts';
+import {
+  fenceOf,
+  history,
+  hold,
+  killed,
+  rules,
+  type Recorded,
+} from '../../../cluster/chaos/recorded.ts';
 
 const beside: Company = { mode: 'shared' };
 

@@ -1,10 +1,21 @@
 import { describe, expect, test } from 'vitest';
 import { figuresOf } from '../../../cluster/chaos/figures.ts';
 import type { Company, Line } from '../../../cluster/chaos/history.ts';
-import { history, hold, killed, read, rules, type Recorded } from '../../../cluster/chaos/recorded.ts';
+import {
+  history,
+  hold,
+  killed,
+  read,
+  rules,
+  type Recorded,
+} from '../../../cluster/chaos/recorded.ts';
 
 const wait = (call: number, at: number): Line => ({
-  ...{ type: 'wait', at, call, lock: 'a', how: 'patient' },
+  type: 'wait',
+  at,
+  call,
+  lock: 'a',
+  how: 'patient',
 });
 
 describe('a standstill', () => {
@@ -21,7 +32,9 @@ describe('a standstill', () => {
     const first = history('w0.1', hold(1, 1, 100, 5_000, 200));
     const next = history('w1.1', [wait(1, 1_000)], hold(1, 2, 1_050, 5_000, 1_060).slice(1));
     expect(read([first, next]).checker.standstills.found.at(-1)).toEqual({
-      ...{ lock: 'a', at: 1_000, until: 1_050 },
+      lock: 'a',
+      at: 1_000,
+      until: 1_050,
     });
   });
 
@@ -29,7 +42,9 @@ describe('a standstill', () => {
     const dead = killed(history('w0.1', hold(1, 1, 100, 2_000)), 300, 'alone');
     const next = history('w1.1', [wait(1, 150)], hold(1, 2, 2_400, 5_000, 2_500).slice(1));
     expect(read([dead, next]).checker.standstills.found.at(-1)).toEqual({
-      ...{ lock: 'a', at: 2_000, until: 2_400 },
+      lock: 'a',
+      at: 2_000,
+      until: 2_400,
     });
   });
 });
@@ -55,7 +70,10 @@ describe('recovery', () => {
 
   test('the time in which the machine stood still is given back', () => {
     const stalls = [12_000, 13_000].map((at) => ({
-      ...{ kind: 'machine-stall', target: 'machine', at, until: at + 400 },
+      kind: 'machine-stall',
+      target: 'machine',
+      at,
+      until: at + 400,
     }));
     expect(rules([dead, waiter(17_700)], { storms, faults: stalls })).toEqual([]);
     expect(rules([dead, waiter(17_900)], { storms, faults: stalls })).toEqual(['recovery']);

@@ -245,7 +245,11 @@ describe('the page of the demo', () => {
     const deadHolder = { ...playing.lock, holder: 'worker-9', state: 'dead' } as const;
     const none = new Map<string, never>();
     const refused: DemoEvent = {
-      ...{ type: 'refused', worker: 'worker-2', what: 'account', fence: 1n, highest: 2n },
+      type: 'refused',
+      worker: 'worker-2',
+      what: 'account',
+      fence: 1n,
+      highest: 2n,
     };
     const hints = [
       hint({ workers }, { chosen: none, isStoryOver: false }),

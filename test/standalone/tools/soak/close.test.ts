@@ -30,10 +30,14 @@ it('close() leaves no timer, socket, listener or Lease, and the process ends by 
   await Promise.all(row.map((name) => other.lock(name).acquire()));
   const before = names(server);
 
-  const child = spawn(process.execPath, [fileURLToPath(import.meta.resolve('../../../cluster/soak/closing.ts'))], {
-    env: { ...process.env, KUBECONFIG: kubeconfig, TAKEN },
-    stdio: ['ignore', 'pipe', 'pipe'],
-  });
+  const child = spawn(
+    process.execPath,
+    [fileURLToPath(import.meta.resolve('../../../cluster/soak/closing.ts'))],
+    {
+      env: { ...process.env, KUBECONFIG: kubeconfig, TAKEN },
+      stdio: ['ignore', 'pipe', 'pipe'],
+    },
+  );
   const exited = once(child, 'exit');
   const [told, errors] = await Promise.all([text(child.stdout), text(child.stderr)]);
   expect(errors).toBe('');

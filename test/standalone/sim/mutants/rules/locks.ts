@@ -44,7 +44,11 @@ export const locks: Rules = {
     find: 'record.unreadableHolders.length > 0',
     replace: 'false',
     also: [
-      { file: 'src/primitives/lock/place.ts', find: 'record.unreadableHolders[0]', replace: 'undefined' },
+      {
+        file: 'src/primitives/lock/place.ts',
+        find: 'record.unreadableHolders[0]',
+        replace: 'undefined',
+      },
     ],
     shownBy: { test: 'test/standalone/virtual/record.test.ts' },
   },
