@@ -1,4 +1,4 @@
-// `docs/reference-testing.md` has the same order.
+// Keep the exports in the same order as `docs/reference-testing.md`.
 export { TestCluster } from './test-cluster.ts';
 export type { TestClusterOptions, Place, LockPlace, TestServerOptions } from './test-cluster.ts';
 export { TestProcess } from './test-process.ts';

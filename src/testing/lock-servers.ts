@@ -5,7 +5,7 @@ import { tlsNetwork } from '../lock-server/server/tls-network.ts';
 import type { ApiServer } from './api-server/api-server.ts';
 import { connectToServer } from './connect-to-server.ts';
 
-/** Of all lock servers that an embedded API server has inside. */
+/** The identity of all embedded lock servers. */
 const IDENTITY = 'lock-server-inside';
 
 interface Serving {
@@ -13,14 +13,14 @@ interface Serving {
 }
 
 /**
- * The lock servers inside an embedded API server. The first client that looks for servers of a name makes one start,
- * which serves until somebody runs another one of that name, and again when that has ended.
+ * The lock servers inside an embedded API server. One is started when the first client watches for the servers of a
+ * service. It stops while an external lock server of that service runs, and starts again afterwards.
  */
 export class LockServers {
   readonly #server: ApiServer;
-  /** By namespace. */
+  /** One client for each namespace. */
   readonly #clients = new Map<string, Promise<Leasehold>>();
-  /** By namespace and service. */
+  /** The running reconcile loops, by namespace and service. */
   readonly #kept = new Map<string, Promise<void>>();
   readonly #closing = new AbortController();
 
@@ -31,7 +31,7 @@ export class LockServers {
       const key = `${namespace}/${lease}`;
       if (service === undefined || this.#kept.has(key) || this.#closing.signal.aborted) return;
       const keeping = this.#keep(namespace, service).catch((error: unknown) => {
-        // Such as a deleted namespace. The next client makes one start again.
+        // For example, the namespace was deleted. The next client's watch starts a new lock server.
         this.#kept.delete(key);
         warn(service, error);
       });
@@ -39,7 +39,10 @@ export class LockServers {
     };
   }
 
-  /** Hands over what clients hold, for servers that continue with the state. */
+  /**
+   * Stops the lock servers and hands over their clients' locks, so that a server restored from this state can take
+   * over.
+   */
   async close(): Promise<void> {
     this.#closing.abort();
     await Promise.all(this.#kept.values());

@@ -22,19 +22,19 @@ export interface TestClusterOptions {
   readonly initialResourceVersion?: bigint | string | undefined;
 }
 
-/** Where a lock or an election is. */
+/** The location of a lock or an election. */
 export interface Place {
   /** The default is `default`. */
   readonly namespace?: string;
 }
 
-/** Where a lock is. */
+/** The location of a lock. */
 export interface LockPlace extends Place {
-  /** The name of its lock servers. The default is none: a lock in a Lease. */
+  /** The service name of the lock servers. By default, the lock is stored in a Lease. */
   readonly server?: string;
 }
 
-/** A lock server is a process whose `ttl` is 5 s by default. */
+/** The options of a lock server process. Its `ttl` is 5 s by default. */
 export interface TestServerOptions extends TestProcessOptions {
   /** The default is `<service>-server-<number>`. */
   readonly name?: string;
@@ -45,7 +45,7 @@ const CANDIDATE_SUFFIX = /_[0-9a-f]{8}$/;
 
 /**
  * A cluster in memory for the tests of an application. Time moves only by {@link TestCluster.advance}. Requests are
- * answered at once, so a free lock is acquired without any advance. See `docs/testing.md`.
+ * handled immediately, so a free lock is acquired without any advance. See `docs/testing.md`.
  *
  * @example
  * ```ts
@@ -62,7 +62,7 @@ const CANDIDATE_SUFFIX = /_[0-9a-f]{8}$/;
  * ```
  */
 export class TestCluster implements AsyncDisposable {
-  /** The API server, for direct requests of a test. */
+  /** The API server, for tests that send requests directly. */
   readonly handler: ApiHandler;
   readonly #time = new VirtualTime();
   readonly #processes = new Set<TestProcess>();
@@ -92,8 +92,8 @@ export class TestCluster implements AsyncDisposable {
 
   /**
    * Starts a lock server for `leasehold.server(service)`, as `leasehold server` does. Start two to test what happens
-   * when one crashes. To end one in order, close its client.
-   * @throws LeaseholdError `INVALID_ARGUMENT` if there can be no such service
+   * when one crashes. To stop one gracefully, close its client.
+   * @throws LeaseholdError `INVALID_ARGUMENT` if the service name is invalid
    */
   server(service: string, options: TestServerOptions = {}): TestProcess {
     serviceNames(service);
@@ -109,10 +109,10 @@ export class TestCluster implements AsyncDisposable {
   }
 
   /**
-   * Moves time forward without waiting. Resolves when nothing is left to do at the end of that time. Other clocks, such
-   * as that of `setTimeout`, do not change.
+   * Advances virtual time. Resolves when all work that is due by then has run. Other clocks, such as that of
+   * `setTimeout`, do not change.
    *
-   * @param duration - milliseconds, or a text such as `20s`
+   * @param duration - milliseconds, or a string such as `20s`
    */
   async advance(duration: Duration): Promise<void> {
     await this.#time.advance(milliseconds(duration, 'duration'));
@@ -145,7 +145,7 @@ export class TestCluster implements AsyncDisposable {
     return this.#owners(found?.queue ?? []);
   }
 
-  /** The current leader. A crashed one counts until another one takes over. */
+  /** The current leader. A crashed leader is returned until another candidate takes over. */
   leader(election: string, place: Place = {}): string | undefined {
     const holder = this.#lease(election, place)?.spec?.holderIdentity;
     return holder ? holder.replace(CANDIDATE_SUFFIX, '') : undefined;
@@ -182,7 +182,10 @@ export class TestCluster implements AsyncDisposable {
     return lease && parseRecord(lease);
   }
 
-  /** A server that is dead or paused still has the partitions that others have taken over with a higher epoch. */
+  /**
+   * Uses the highest epoch, because a crashed or paused server still has a stale copy of partitions that others took
+   * over.
+   */
   #servedLock(lock: string, { server, namespace = 'default' }: LockPlace) {
     const number = partitionOf(lock);
     return this.#served

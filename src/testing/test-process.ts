@@ -23,9 +23,9 @@ export interface TestProcessOptions {
  * simulated: your code continues even if the process crashes.
  */
 export class TestProcess {
-  /** Its identity in Leases. */
+  /** The identity of the process in Leases. */
   readonly name: string;
-  /** Its client, like the result of `connect`. */
+  /** The client of the process, as returned by `connect`. */
   readonly leasehold: Leasehold;
   /** All events so far. */
   readonly events: readonly LeaseholdEvent[];
@@ -64,7 +64,7 @@ export class TestProcess {
     );
   }
 
-  /** The process dies as by SIGKILL: it releases nothing, and its promises never settle. */
+  /** Simulates SIGKILL: the process releases nothing, and its promises never settle. */
   crash(): void {
     this.#requests.close();
     this.#host.crash();
@@ -72,24 +72,24 @@ export class TestProcess {
   }
 
   /**
-   * The process stops as by SIGSTOP: no timer fires and no answer arrives until {@link TestProcess.resume}, but its
-   * clock continues.
+   * Simulates SIGSTOP: no timer fires and no response arrives until {@link TestProcess.resume}, but the clock keeps
+   * running.
    */
   pause(): void {
     this.#host.pause();
   }
 
-  /** The process continues after {@link TestProcess.pause}. */
+  /** Resumes the process after {@link TestProcess.pause}. */
   resume(): void {
     this.#host.resume();
   }
 
-  /** The process cannot reach the API server or other processes. */
+  /** Disconnects the process from the API server and from all other processes. */
   disconnect(): void {
     this.#host.cut = true;
   }
 
-  /** The process can reach the others again. */
+  /** Restores the network after {@link TestProcess.disconnect}. */
   reconnect(): void {
     this.#host.cut = false;
     this.#requests.breakWatches();

@@ -1,7 +1,7 @@
 import { findResource, RESOURCES, type Resource } from './resources.ts';
 import type { UserInfo } from './tokens.ts';
 
-/** One request, as it arrives. */
+/** An incoming HTTP request. */
 export interface ApiRequest {
   readonly method: string;
   /** Path and query. */
@@ -16,18 +16,18 @@ export interface ApiRequest {
 export interface WatchSink {
   /** One event and its newline. */
   write(line: string): void;
-  /** Ends the watch in order. */
+  /** Ends the watch gracefully. */
   end(): void;
 }
 
-/** A complete answer. */
+/** A complete response. */
 export interface WholeAnswer {
   readonly status: number;
   readonly headers: Readonly<Record<string, string | readonly string[]>>;
   readonly body: string;
 }
 
-/** The answer to a watch. It starts with `open` and continues until either side ends it. */
+/** The response to a watch request. The stream starts with `open` and continues until either side ends it. */
 export interface WatchAnswer {
   readonly status: number;
   readonly headers: Readonly<Record<string, string | readonly string[]>>;
@@ -37,7 +37,7 @@ export interface WatchAnswer {
 
 export type ApiAnswer = WholeAnswer | WatchAnswer;
 
-/** A parsed request with its user. */
+/** A parsed request with its authenticated user. */
 export interface Call {
   readonly method: string;
   readonly path: string;
@@ -51,7 +51,7 @@ export interface Call {
 export interface Result {
   readonly status: number;
   readonly body: object | string;
-  /** The content type, if it is not the usual one. */
+  /** The content type, if it is not the default. */
   readonly type?: string;
   readonly warnings?: readonly string[];
 }
@@ -64,12 +64,13 @@ export interface Route {
   /** Undefined for the whole collection. */
   readonly name: string | undefined;
   readonly subresource: string | undefined;
-  /** Whether it is the old form of a watch: `/api/v1/watch/pods`. */
+  /** Whether the path has the legacy watch form: `/api/v1/watch/pods`. */
   readonly watch: boolean;
 }
 
 /**
- * Undefined if the group is unknown, so that the page does not exist. `unknown` if the group has no such resource.
+ * Resolves a request path. Returns undefined if the API group is unknown, and `unknown` if the group has no such
+ * resource.
  */
 export function findRoute(path: string): Route | 'unknown' | undefined {
   const [, root, ...parts] = path.replace(/\/$/, '').split('/').map(decodeURIComponent);
@@ -79,7 +80,7 @@ export function findRoute(path: string): Route | 'unknown' | undefined {
   const version = parts.shift() ?? '';
   const watch = parts[0] === 'watch';
   if (watch) parts.shift();
-  // The content of a namespace, unless the path means the namespace itself or a subresource.
+  // Whether the path addresses a resource inside a namespace, rather than the namespace itself or its subresource.
   const [first, second, third] = parts;
   const inNamespace =
     first === 'namespaces' &&

@@ -13,7 +13,7 @@ import { textAt } from './object.ts';
 import type { StoreState } from './object-store.ts';
 import { podBinding } from './tokens.ts';
 
-/** The complete state of a server, as a value that JSON can hold. Another server can continue with it. */
+/** The complete state of a server, serializable as JSON. Another server can be started from it. */
 export interface ApiServerState {
   readonly format: 1;
   /** @hidden */
@@ -28,8 +28,8 @@ export interface ApiServerOptions {
   /** The default is any free port. */
   readonly port?: number | undefined;
   /**
-   * The state of another server. Objects, versions and tokens stay the same; so does the
-   * certificate while it is valid, which is a year.
+   * The saved state of another server. Objects, versions and tokens are preserved, and so is the certificate until it
+   * expires after a year.
    */
   readonly state?: ApiServerState | undefined;
   /**
@@ -41,13 +41,12 @@ export interface ApiServerOptions {
   readonly clock?: Clock | undefined;
   /** The default is `Math.random`. */
   readonly random?: Random | undefined;
-  /**
-   * The minimal number of changes to keep; the default is 10,000. A watch or list from an older version gets a 410.
-   */
+  /** The minimum number of changes to keep; the default is 10,000. A watch or list from an older version gets a 410. */
   readonly history?: number | undefined;
   /**
-   * Whether `leasehold.server(name)` works with any name, as if `leasehold server` ran for each. Such a server starts with
-   * its first client, on localhost. It leaves its locks to those that you run yourself. The default is `false`.
+   * Whether `leasehold.server(name)` works with any name, as if `leasehold server` ran for each. An embedded lock
+   * server starts on localhost when its first client appears, and hands its locks over to any lock server that you run
+   * yourself. The default is `false`.
    */
   readonly lockServers?: boolean | undefined;
   /** Called after each request, and after the end of each watch. */
@@ -66,7 +65,7 @@ const POD_TOKEN_SECONDS = 3_607;
 /**
  * A Kubernetes API server in this process, on localhost, in memory: Leases, Pods, Events, ConfigMaps,
  * Services, ServiceAccounts and Namespaces as kube-apiserver serves them, with watches, over HTTPS.
- * Everybody with a token may do everything. Nothing runs in its Pods.
+ * Every valid token has full access. Nothing runs in its Pods.
  *
  * @example
  * ```ts
@@ -83,11 +82,11 @@ export class ApiServer implements AsyncDisposable {
   /** Such as `https://127.0.0.1:40123`. */
   readonly url: string;
   readonly port: number;
-  /** The certificate of its authority, as PEM. */
+  /** The CA certificate, as PEM. */
   readonly ca: string;
   /** The token of a user in the group `system:masters`. */
   readonly adminToken: string;
-  /** The server without its sockets. */
+  /** The request handler, which can be called without a network. */
   readonly handler: ApiHandler;
   readonly #listener: Listener;
   readonly #secrets: Secrets;
@@ -136,8 +135,8 @@ export class ApiServer implements AsyncDisposable {
   }
 
   /**
-   * Creates a bearer token. A Pod's token looks like the one that the kubelet mounts: it names Pod,
-   * node and service account, and is refused after the Pod is deleted.
+   * Creates a bearer token. A Pod's token looks like the one that the kubelet mounts: it names the Pod, node and
+   * service account, and is rejected after the Pod is deleted.
    *
    * @throws TypeError if the Pod does not exist
    */
@@ -179,12 +178,12 @@ export class ApiServer implements AsyncDisposable {
     this.handler.store.compact(resourceVersion);
   }
 
-  /** Cuts one client or all clients off until the returned function is called. */
+  /** Interrupts the network of one client, or of all clients, until the returned function is called. */
   interrupt(options: InterruptionOptions): () => void {
     return this.#listener.interruptions.begin(options);
   }
 
-  /** The state for {@link ApiServer.start}, on the same port or another one. */
+  /** Returns the state to pass to {@link ApiServer.start}, on the same port or another one. */
   state(): ApiServerState {
     return { format: 1, store: this.handler.store.state(), ...this.#secrets };
   }
@@ -192,7 +191,7 @@ export class ApiServer implements AsyncDisposable {
   /** Closes all connections. `state` still works. */
   async stop(): Promise<void> {
     if (this.#lockServers) {
-      // Those who are cut off cannot hand over what clients hold.
+      // The lock servers need to reach the API server to hand over their clients' locks.
       this.#listener.interruptions.endAll();
       await this.#lockServers.close();
     }

@@ -1,4 +1,4 @@
-/** Why a field was refused. */
+/** The reason why a field was rejected. */
 export interface Cause {
   readonly reason: string;
   readonly message: string;
@@ -34,7 +34,7 @@ interface StatusDetails {
   readonly retryAfterSeconds?: number;
 }
 
-/** The answer of the API server if there is no object. */
+/** The response body of the API server when it returns no object. */
 export interface Status {
   readonly kind: 'Status';
   readonly apiVersion: 'v1';
@@ -46,7 +46,7 @@ export interface Status {
   readonly code?: number;
 }
 
-/** An error with the Status that is its answer. */
+/** An error that is sent to the client as a Status. */
 export class StatusError extends Error {
   override readonly name = 'StatusError';
   readonly code: number;
@@ -98,7 +98,7 @@ export function notFound(names: ResourceNames, name: string): StatusError {
   return new StatusError(404, 'NotFound', message, details(names, name));
 }
 
-/** The condition of a write was not met. */
+/** The precondition of a write was not met. */
 export function conflict(
   names: ResourceNames,
   name: string,
@@ -167,7 +167,7 @@ export function versionTooLarge(asked: bigint, current: bigint): StatusError {
   });
 }
 
-/** The answer to a deletion. */
+/** The response to a successful deletion. */
 export function deleted(names: ResourceNames, name: string, uid: string): Status {
   return {
     kind: 'Status',

@@ -20,7 +20,7 @@ import { badRequest, conflict, StatusError } from './api-status.ts';
 import type { Context } from './object-store.ts';
 import { checkName, routeKey, update, type Updated } from './update.ts';
 
-/** The type says YAML, but kubectl and client-go send JSON. */
+/** The media type is YAML, but kubectl and client-go send JSON. */
 export const APPLY_PATCH = 'application/apply-patch+yaml';
 
 /** Server-side apply: merges the fields of one manager into an object, or creates it. */
@@ -59,7 +59,7 @@ export function apply(
   const isChanged = !existing || !isSameJson(merged, live);
   const managed: WriteOptions = { ...options, managedFields: entries(isChanged) };
   if (!existing) {
-    // Like PUT, it ignores the given version when it creates an object.
+    // Like PUT, apply ignores the given resourceVersion when it creates an object.
     const fresh = withMetadata(object, { resourceVersion: undefined });
     return { object: create(context, resource, namespace, fresh, managed), created: true };
   }
@@ -144,7 +144,7 @@ function ownerText({
   return `"${manager}"${where}${operation === 'Update' ? ` using ${apiVersion}` : ''}`;
 }
 
-/** `.spec.containers[name="main"].image` */
+/** Formats a field path, such as `.spec.containers[name="main"].image`. */
 function fieldText(path: string): string {
   const keys = path.split(SEPARATOR).map((key) => {
     const text = key.slice(2);

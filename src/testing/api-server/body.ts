@@ -67,7 +67,7 @@ export function typed(value: Json, resource: Resource): KubeObject {
   );
 }
 
-/** What Go has if nothing was sent. */
+/** An object with Go's zero values, as decoded from an empty body. */
 export function emptyObject(resource: Resource): KubeObject {
   return typed(decode({}, resource.definition).value, resource);
 }

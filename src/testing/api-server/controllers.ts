@@ -8,7 +8,7 @@ import { COLLECTOR, remove, withoutCollector } from './update.ts';
 /** Controllers of a real cluster react with a similar delay. */
 const DELAY_MS = 50;
 
-/** Every cluster has these. */
+/** The namespaces that exist in every cluster. */
 const INITIAL_NAMESPACES = ['default', 'kube-node-lease', 'kube-public', 'kube-system'];
 
 const STORAGES = new Set(RESOURCES.map(({ storage }) => storage));
@@ -28,12 +28,12 @@ interface Place {
 }
 
 /**
- * The controllers of a cluster. They create a service account in each namespace, delete the content
- * of deleted namespaces, and delete objects without living owners.
+ * Emulates the built-in controllers: creates a service account in each namespace, deletes the content of deleted
+ * namespaces, and garbage-collects objects whose owners no longer exist.
  */
 export class Controllers {
   readonly #context: Context;
-  /** By the uid of an owner: the objects that it owns, by their places as text. */
+  /** The dependents of each owner, indexed by the owner's uid and then by `<storage> <key>`. */
   readonly #owned = new Map<string, Map<string, Place>>();
   readonly #cancels = new Set<() => void>();
   #unsubscribe = (): void => undefined;
@@ -51,7 +51,7 @@ export class Controllers {
     for (const name of INITIAL_NAMESPACES) {
       if (!store.get('namespaces', name)) this.#create('namespaces', name);
     }
-    // Continue what another server has begun.
+    // Resume namespace deletions that were in progress in the restored state.
     for (const namespace of store.list('namespaces')) {
       if (namespace.metadata.deletionTimestamp !== undefined) this.#empty(namespace);
     }
@@ -84,7 +84,7 @@ export class Controllers {
     }
   }
 
-  /** Whether an owner of the object is missing. */
+  /** Indexes the object under its owners. Returns whether any owner is missing. */
   #noteOwners(storage: string, object: KubeObject): boolean {
     let isOrphan = false;
     const key = keyOf(object);

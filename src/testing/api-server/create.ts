@@ -88,7 +88,7 @@ export function ordered(object: KubeObject): KubeObject {
   const { kind, apiVersion, metadata, ...rest } = object;
   const inOrder: Record<string, unknown> = {};
   for (const key of METADATA_ORDER) {
-    // Keep the position of the version. The store sets it.
+    // Reserve the position of resourceVersion, which the store sets later.
     if (key === 'resourceVersion' || !isEmpty(metadata[key])) inOrder[key] = metadata[key];
   }
   return { kind, apiVersion, metadata: inOrder, ...rest };

@@ -37,7 +37,7 @@ export function decode(
   return { value: decoded, problems: decoder.problems };
 }
 
-/** A position in the object, with list indexes for people and without them for Go's messages. */
+/** The path of a field. `name` includes list indexes; `go` omits them, as Go's error messages do. */
 interface Place {
   readonly name: string;
   readonly go: string;

@@ -8,7 +8,7 @@ interface GroupVersion {
   readonly version: string;
 }
 
-/** Kinds that only answer a POST, by group. */
+/** Kinds that only support POST, by API group. */
 const REVIEWS: Readonly<Record<string, readonly string[]>> = {
   'authentication.k8s.io': ['SelfSubjectReview'],
   'authorization.k8s.io': ['SelfSubjectAccessReview', 'SelfSubjectRulesReview'],
@@ -46,7 +46,7 @@ const VERSION = {
   platform: '',
 };
 
-/** Answers requests for health, version, discovery and schemas. */
+/** Handles requests for health, version, discovery and schemas. */
 export function discover(call: Call): Result | undefined {
   const path = call.path.length > 1 ? call.path.replace(/\/$/, '') : call.path;
   if (/^\/(healthz|readyz|livez)(\/ping)?$/.test(path)) return { status: 200, body: 'ok' };
@@ -80,7 +80,7 @@ const API = {
   serverAddressByClientCIDRs: [{ clientCIDR: '0.0.0.0/0', serverAddress: '' }],
 };
 
-/** All groups but the core one. */
+/** All API groups except the core group. */
 function groups(): GroupVersion[] {
   const names = [...RESOURCES.map(({ group }) => group), ...Object.keys(REVIEWS)];
   return [...new Set(names)]

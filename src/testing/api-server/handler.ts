@@ -33,41 +33,41 @@ import { Tokens, type UserInfo } from './tokens.ts';
 import { remove, replace, routeKey, type Updated } from './update.ts';
 import { prepareWatch, WatchHub, type WatchDialect } from './watches.ts';
 
-/** The minimal number of changes that can be watched or listed later. */
+/** The minimum number of changes kept for watches and lists from older versions. */
 const DEFAULT_HISTORY = 10_000;
 
 /** @hidden */
 export interface ApiHandlerOptions {
   readonly clock: Clock;
   readonly random: Random;
-  /** Signs tokens. Anybody who has it can create them. */
+  /** The secret key that signs tokens. */
   readonly tokenKey: string;
   /** The state of another handler. */
   readonly state?: StoreState | undefined;
-  /** The minimal number of changes to keep; the default is 10,000. Older versions get a 410. */
+  /** The minimum number of changes to keep; the default is 10,000. Older versions get a 410. */
   readonly history?: number | undefined;
   /** The resourceVersion to start at, unless `state` has a higher one. The default is 1. */
   readonly initialResourceVersion?: bigint | string | undefined;
 }
 
 /**
- * The API server without its sockets. It answers each request synchronously. {@link ApiServer} and {@link TestCluster}
- * create it.
+ * The API server without a network layer. It handles each request synchronously. {@link ApiServer} and
+ * {@link TestCluster} create it.
  */
 export class ApiHandler {
   /** @hidden */
   readonly store: Store;
   /** @hidden */
   readonly tokens: Tokens;
-  /** @internal How to answer new watches. */
+  /** @internal The server or proxy behaviour to emulate for new watches. */
   watchDialect: WatchDialect = 'full';
-  /** @internal Called when somebody begins to watch a single Lease. */
+  /** @internal Called when a client starts to watch a single Lease. */
   onLeaseWatch: ((namespace: string, name: string) => void) | undefined;
   readonly #context: Context;
   readonly #hub: WatchHub;
   readonly #controllers: Controllers;
 
-  /** @hidden Clock and random numbers are passed in, so that the same requests get the same answers. */
+  /** @hidden The clock and the random source are injected, so that responses are deterministic. */
   constructor(options: ApiHandlerOptions) {
     const { clock, random, state, history = DEFAULT_HISTORY } = options;
     const { initialResourceVersion = 1n } = options;
@@ -95,7 +95,7 @@ export class ApiHandler {
     return this.#context.clock.wall();
   }
 
-  /** Finds the sender of a request. Undefined if its token is unknown. */
+  /** Returns the user who sent a request, or undefined if the token is invalid. */
   authenticate(request: ApiRequest): UserInfo | undefined {
     const token = /^Bearer (.+)$/.exec(request.headers.authorization ?? '')?.[1];
     if (token === undefined) return undefined;
@@ -106,7 +106,7 @@ export class ApiHandler {
   }
 
   /**
-   * Answers one request.
+   * Handles one request.
    *
    * @param user - the sender; the default is the owner of the token in the request
    */
@@ -191,7 +191,7 @@ export class ApiHandler {
     return { status: 200, headers: this.#headers('application/json'), open };
   }
 
-  /** POST and PUT. */
+  /** Handles POST and PUT. */
   #store(call: Call, route: Route, as: Representation): Result {
     const { query, headers, body } = call;
     const { resource, namespace } = route;

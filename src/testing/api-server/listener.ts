@@ -8,10 +8,10 @@ import type { ApiHandler } from './handler.ts';
 import type { ApiAnswer, ApiRequest, WatchAnswer } from './api-request.ts';
 import { StatusError } from './api-status.ts';
 
-/** If a client has this much unread data, its watch is closed. The API server does the same. */
+/** A watch is closed when its client has this much unread data, as kube-apiserver does. */
 const MOST_UNREAD_BYTES = 16 * 1024 * 1024;
 
-/** A request after its answer, or after the end of its watch. */
+/** A completed request: its response was sent, or its watch has ended. */
 export interface Served {
   readonly method: string;
   readonly url: string;
@@ -93,13 +93,13 @@ export class Listener {
     const { method, url } = request;
     response.sendDate = false;
     const served = (): void => this.#onServed?.({ method, url, status: answer.status });
-    // The client has gone and will not close the watch, which would stay open for its lifetime.
+    // The client has already disconnected. A watch opened now would stay open until its timeout.
     if (response.destroyed) {
       served();
       return;
     }
     response.on('close', served);
-    // An interruption holds back the answer, but the request has been processed.
+    // An interruption may delay the response, although the request has already been processed.
     this.interruptions.pass(exchange, () => {
       if (response.destroyed) return;
       response.writeHead(answer.status, answer.headers as Record<string, string | string[]>);
@@ -136,8 +136,8 @@ export class Listener {
 }
 
 /**
- * How a client is cut off. `stall`: nothing arrives in either direction until the end of the
- * interruption, and then everything does. `reset`: its connections break, and new ones fail.
+ * How a client's network is interrupted. `stall`: all traffic in both directions is delayed until the interruption
+ * ends. `reset`: open connections break, and new ones fail.
  */
 export type InterruptionKind = 'stall' | 'reset';
 
@@ -147,7 +147,7 @@ export interface InterruptionOptions {
   readonly kind: InterruptionKind;
 }
 
-/** The part of a connection that an interruption acts on. */
+/** A request in flight, which an interruption can stall or reset. */
 interface Interruptible {
   readonly token: string;
   reset(): void;
@@ -157,7 +157,7 @@ interface Interruption extends InterruptionOptions {
   readonly held: (() => void)[];
 }
 
-/** Current interruptions and what they hold back. */
+/** The active interruptions and the traffic that they delay. */
 class Interruptions {
   readonly #current = new Set<Interruption>();
   readonly #open = new Set<Interruptible>();
@@ -193,7 +193,7 @@ class Interruptions {
 
   #end(interruption: Interruption): void {
     if (!this.#current.delete(interruption)) return;
-    // Another interruption may hold the task back again.
+    // Another active interruption may delay the task again.
     for (const task of interruption.held) task();
   }
 }

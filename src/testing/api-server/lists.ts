@@ -14,7 +14,7 @@ export interface Selection {
   readonly prefix: string;
   /** The only key that can match, if there is one. */
   readonly key: string | undefined;
-  /** Whether it has a label or field selector. */
+  /** Whether a name, label selector or field selector restricts the selection. */
   readonly narrowed: boolean;
   matches(object: KubeObject): boolean;
 }
@@ -60,7 +60,7 @@ export function selected(store: Store, selection: Selection, revision: bigint): 
 const CONTINUE_EXPIRED =
   'The provided continue parameter is too old to display a consistent list result. You can start a new list without the continue parameter, or use the continue token in this response to retrieve the remainder of the results. Continuing with the provided token results in an inconsistent list - objects that were created, modified, or deleted between the time the first chunk was returned and now may show up in the list.';
 
-/** Where a list continues: after this key, at this revision, or at the current one if -1. */
+/** A decoded continue token: the list resumes after key `after`, at `revision` (-1 means the current revision). */
 interface Continuation {
   readonly revision: bigint;
   readonly after: string;
@@ -73,7 +73,7 @@ export function list({ store }: Context, selection: Selection, options: ListOpti
     throw badRequest('specifying resource version is not allowed when using continue');
   }
   if (from && from.revision > 0 && from.revision < store.compactedVersion) {
-    // The answer also says how to continue.
+    // The error includes a token to continue at the current revision.
     const next = { continue: writeToken({ revision: -1n, after: from.after }) };
     throw new StatusError(410, 'Expired', CONTINUE_EXPIRED, undefined, next);
   }
@@ -89,7 +89,7 @@ export function list({ store }: Context, selection: Selection, options: ListOpti
   const objects = limit > 0 ? found.slice(0, limit) : found;
   const resourceVersion = String(revision);
   const last = objects.at(-1);
-  // The rest is not checked against the selection, so the last page may be empty.
+  // The remaining objects are not checked against the selection, so the last page may be empty.
   if (limit === 0 || objects.length < limit || last === undefined || last === rest.at(-1)) {
     return { objects, resourceVersion };
   }

@@ -9,7 +9,7 @@ import {
 import { groupVersion, inVersion, type Resource } from './resources.ts';
 import { resolved, type Schema } from './schema.ts';
 
-/** Who writes, and through which subresource. */
+/** The field manager of a write, and the subresource that it writes to. */
 interface Writer {
   readonly manager: string;
   readonly subresource: string | undefined;
@@ -18,7 +18,7 @@ interface Writer {
 /**
  * The `managedFields` after an update. The writer becomes the only owner of all fields that it has changed.
  *
- * @param now - as it is written into the entry
+ * @param now - the formatted timestamp for the entry
  */
 export function managedAfterUpdate(
   previous: KubeObject,
@@ -46,7 +46,7 @@ export function managedAfterUpdate(
     const count = fields.size;
     for (const path of isOwn ? removed : [...removed, ...taken]) fields.delete(path);
     if (isOwn) for (const path of fields) own.add(path);
-    // The new entry replaces it.
+    // The writer's old entry is replaced by the new one below.
     if (isOwn && taken.length > 0) continue;
     if (fields.size === count) result.push(entry);
     else if (fields.size > 0) result.push({ ...entry, fieldsV1: writeSet(fields) });
@@ -69,7 +69,7 @@ function isOf(entry: ManagedFieldsEntry, by: Manager): boolean {
   );
 }
 
-/** The order of the API server. */
+/** Sorts entries in the same order as kube-apiserver. */
 function compareEntries(a: ManagedFieldsEntry, b: ManagedFieldsEntry): number {
   const keys = ['operation', 'time', 'manager', 'apiVersion', 'subresource'] as const;
   for (const key of keys) {
@@ -92,7 +92,7 @@ function entryOf(by: Manager, fields: FieldSet, time: string | undefined): Manag
   };
 }
 
-/** A field that is applied with another value than its owner's. */
+/** A field that another manager owns with a different value. */
 export interface FieldConflict {
   readonly path: string;
   readonly owner: ManagedFieldsEntry;
@@ -102,7 +102,7 @@ interface Applied {
   /** The new `managedFields`. If the apply changes nothing, the manager keeps its old time. */
   readonly entries: (isChanged: boolean) => readonly ManagedFieldsEntry[];
   readonly conflicts: readonly FieldConflict[];
-  /** Fields that this manager has applied before, omits now, and nobody else owns. */
+  /** Fields that this manager applied before and omits now, and that no other manager owns. */
   readonly abandoned: readonly string[];
 }
 
@@ -157,7 +157,7 @@ export function managedAfterApply(
   return { entries, conflicts, abandoned };
 }
 
-/** Whether the path is a list item, which has an owner besides those of its fields. */
+/** Whether the path is a list item. An item is owned separately from its fields. */
 function isItem(path: string): boolean {
   return /^[kv]:/.test(path.slice(path.lastIndexOf(SEPARATOR) + 1));
 }
@@ -167,7 +167,7 @@ function isOwned(path: string, fields: FieldSet): boolean {
   return [...fields].some((other) => other === path || other.startsWith(`${path}${SEPARATOR}`));
 }
 
-/** Fields of the server, which have no owner. */
+/** Metadata fields that the server sets. They have no manager. */
 const SYSTEM_METADATA = new Set([
   'name',
   'namespace',

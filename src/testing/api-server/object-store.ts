@@ -1,7 +1,7 @@
 import type { Clock, Random } from '../../util/clock.ts';
 import { withMetadata, type KubeObject } from './object.ts';
 
-/** Everything that a request needs. */
+/** The dependencies of the request handlers. */
 export interface Context {
   readonly store: Store;
   readonly clock: Clock;
@@ -11,11 +11,11 @@ export interface Context {
 /** One change of one object. */
 export interface StoreEvent {
   readonly type: 'ADDED' | 'MODIFIED' | 'DELETED';
-  /** The resource under which it is stored. */
+  /** The resource under which the object is stored. */
   readonly storage: string;
   /** `namespace/name`, or only the name. */
   readonly key: string;
-  /** Rounded above 2^53. */
+  /** The revision of the change, rounded above 2^53. */
   readonly revision: number;
   /** @internal The exact revision. */
   readonly version: bigint;
@@ -25,10 +25,10 @@ export interface StoreEvent {
   readonly previous: KubeObject | undefined;
 }
 
-/** The content of a store as JSON, with which another store can continue. */
+/** A JSON snapshot of a store, from which another store can be restored. */
 export interface StoreState {
   readonly revision: number;
-  /** In decimal. Present only if `revision` is rounded, which happens above 2^53. */
+  /** The revision as a decimal string. Present only if `revision` is rounded, which happens above 2^53. */
   readonly exactRevision?: string;
   readonly objects: Readonly<Record<string, readonly KubeObject[]>>;
 }
@@ -45,7 +45,7 @@ export function revisionFromJson({ revision, exactRevision }: StoreState): bigin
 
 interface Collection {
   readonly objects: Map<string, KubeObject>;
-  /** Sorted keys. Undefined after an object was created or deleted. */
+  /** Cache of the sorted keys, cleared when an object is created or deleted. */
   keys: string[] | undefined;
   /** The revision of the latest change. 0 if this store has seen none. */
   latest: bigint;
@@ -69,8 +69,8 @@ export class Store {
   #compacted: bigint;
 
   /**
-   * @param historyLimit - minimal number of events to keep; it keeps up to twice as many
-   * @param initialRevision - ignored if `state` has a higher one, because revisions must never go back
+   * @param historyLimit - minimum number of events to keep; the store keeps up to twice as many
+   * @param initialRevision - ignored if `state` has a higher one, because revisions must never decrease
    */
   constructor(historyLimit: number, state?: StoreState, initialRevision = 1n) {
     this.#historyLimit = historyLimit;
@@ -220,7 +220,7 @@ export class Store {
     return () => this.#listeners.delete(listener);
   }
 
-  /** The state for another store. */
+  /** Returns a snapshot from which another store can be restored. */
   state(): StoreState {
     const objects = [...this.#collections].map(([storage, collection]) => [
       storage,
@@ -242,7 +242,7 @@ export class Store {
   }
 }
 
-/** The number of items at the beginning of a sorted list that come before a certain place. */
+/** Binary search: the number of leading items of a sorted list for which `isBefore` is true. */
 function countWhile<Item>(items: readonly Item[], isBefore: (item: Item) => boolean): number {
   let low = 0;
   let high = items.length;

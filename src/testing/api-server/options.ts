@@ -26,7 +26,7 @@ export interface WriteOptions {
 
 export interface DeleteOptions {
   readonly dryRun: boolean;
-  /** Seconds. */
+  /** In seconds. */
   readonly gracePeriod: number | undefined;
   readonly uid: string | undefined;
   readonly resourceVersion: string | undefined;
@@ -157,7 +157,7 @@ export interface ListOptions {
   readonly timeoutSeconds: number | undefined;
 }
 
-/** @param isWatch - whether the path asks for a watch */
+/** @param isWatch - whether the path has the legacy watch form */
 export function listOptions(query: URLSearchParams, isWatch = false): ListOptions {
   const timeout = query.get('timeoutSeconds');
   const sendInitialEvents = query.get('sendInitialEvents');
@@ -229,7 +229,7 @@ function integer(value: string): number {
 const DURATION =
   /^[-+]?(\d+(\.\d*)?|\.\d+)(ns|us|µs|ms|s|m|h)((\d+(\.\d*)?|\.\d+)(ns|us|µs|ms|s|m|h))*$/;
 
-/** Checks the format only. The server answers at once, so a time-out never passes. */
+/** Validates only the format of `timeout`. Requests are handled synchronously, so they never time out. */
 export function checkTimeout(query: URLSearchParams): void {
   const timeout = query.get('timeout');
   if (timeout === null || timeout === '' || timeout === '0' || DURATION.test(timeout)) return;

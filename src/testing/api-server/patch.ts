@@ -66,7 +66,7 @@ function read(
   words: DecoderWords,
 ): Sent {
   if (!isJsonObject(result)) throw badRequest('the result of the patch is no object');
-  /** The message contains all of the result. */
+  /** As in kube-apiserver, the error message includes the whole patched object. */
   const invalidResult = (why: string): StatusError => {
     const text = JSON.stringify({ apiVersion: undefined, kind: undefined, ...result });
     const cause = invalidValue('patch', text, why);
@@ -93,7 +93,7 @@ function read(
   };
 }
 
-/** RFC 7386. */
+/** Applies a JSON merge patch (RFC 7386). */
 export function mergePatch(target: unknown, patch: unknown): unknown {
   if (!isJsonObject(patch)) return patch;
   const result: Record<string, unknown> = isJsonObject(target) ? { ...target } : {};
@@ -112,7 +112,7 @@ interface Operation {
 }
 
 /**
- * RFC 6902.
+ * Applies a JSON patch (RFC 6902).
  *
  * @throws StatusError 422 if an operation fails
  */
@@ -157,7 +157,9 @@ function applyOperation(document: Json, { op, path, from = '', value }: Operatio
   }
 }
 
-/** The keys of a path, from the document on, which has the object as a field. */
+/**
+ * Splits a JSON pointer into keys. The first key is `whole`, the field of the wrapper that holds the patched object.
+ */
 function keysOf(path: string): string[] {
   const [start, ...keys] = path.split('/');
   if (start !== '') throw rejected();
@@ -191,7 +193,7 @@ function change(
   const keys = keysOf(path);
   if (how === 'remove') {
     if (path === '') throw rejected();
-    // It has to exist.
+    // Throws if the value to remove does not exist.
     valueAt(document, keys);
   }
   const last = keys.pop() ?? '';

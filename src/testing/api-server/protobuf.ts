@@ -11,12 +11,12 @@ import {
 } from './schema.ts';
 import { badRequest } from './api-status.ts';
 
-/** Sent by Go clients, partly by kubectl, for types that they know. */
+/** The content type that Go clients, and some kubectl commands, use for built-in types. */
 export const PROTOBUF = 'application/vnd.kubernetes.protobuf';
 
 const MAGIC = Buffer.from('k8s\0');
 
-/** Objects that are not stored. */
+/** The schema names of kinds that are not stored. */
 const OTHERS: Readonly<Record<string, string>> = {
   SelfSubjectReview: 'io.k8s.api.authentication.v1.SelfSubjectReview',
   TokenRequest: 'io.k8s.api.authentication.v1.TokenRequest',
@@ -25,7 +25,7 @@ const OTHERS: Readonly<Record<string, string>> = {
   DeleteOptions: `${META}.DeleteOptions`,
 };
 
-/** Go has no pointers to these numbers, so a missing value is sent as zero. */
+/** These fields are not pointers in Go, so a missing value is sent as zero. */
 const ZERO_IS_NOTHING = new Set(['generation', 'nodePort', 'hostPort', 'count', 'deprecatedCount']);
 
 /**
@@ -63,7 +63,7 @@ function bytesOf(value: Value | undefined): Buffer {
   return Buffer.isBuffer(value) ? value : Buffer.alloc(0);
 }
 
-/** The last value of a field counts. */
+/** If a field occurs more than once, the last value wins. */
 function bytesAt(fields: Fields, number: number): Buffer {
   return bytesOf(fields.get(number)?.at(-1));
 }

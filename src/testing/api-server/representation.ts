@@ -3,13 +3,13 @@ import { groupVersion, toVersion, type Resource } from './resources.ts';
 import { badRequest, StatusError } from './api-status.ts';
 import { tableOf } from './tables.ts';
 
-/** How the client wants objects: complete, only their metadata, or as rows of a table. */
+/** The requested format of objects: complete, metadata only, or table rows. */
 type Form = 'object' | 'metadata' | 'metadata-list' | 'table';
 
 /** Which part of the object a table row includes. */
 type RowObject = 'Metadata' | 'Object' | 'None';
 
-/** The form of the objects in the answer. */
+/** The format of the objects in the response. */
 export interface Representation {
   readonly resource: Resource;
   readonly form: Form;
@@ -18,7 +18,7 @@ export interface Representation {
 
 const META = 'meta.k8s.io';
 const JSON_TYPES = new Set(['application/json', '*/*', '']);
-/** The types in the API server's error messages. This server supports only JSON. */
+/** The media types listed in kube-apiserver's error messages. This server responds only in JSON. */
 const TYPES = 'application/json, application/yaml, application/vnd.kubernetes.protobuf';
 
 /**
@@ -83,7 +83,7 @@ export function represent(object: KubeObject, as: Representation, now: number): 
   }
 }
 
-/** A watch event. Only the first one includes the columns of a table. */
+/** Formats the object of a watch event. For tables, only the first event includes the column definitions. */
 export function representChange(
   object: KubeObject,
   as: Representation,

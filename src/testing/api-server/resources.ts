@@ -18,7 +18,7 @@ export interface Resource {
   readonly createsOnUpdate: boolean;
   /** Whether PUT works without a resourceVersion. */
   readonly updatesUnconditionally: boolean;
-  /** Whether DELETE answers with the object instead of a Status. */
+  /** Whether DELETE returns the object instead of a Status. */
   readonly returnsDeleted: boolean;
   readonly deletesCollection: boolean;
   readonly subresources: readonly string[];
@@ -26,7 +26,7 @@ export interface Resource {
   readonly fields: Readonly<Record<string, (object: KubeObject) => string>>;
 }
 
-/** `v1`, or `coordination.k8s.io/v1`. */
+/** Returns the apiVersion, such as `v1` or `coordination.k8s.io/v1`. */
 export function groupVersion({ group, version }: { group: string; version: string }): string {
   return group === '' ? version : `${group}/${version}`;
 }
@@ -148,7 +148,7 @@ export function findResource(group: string, version: string, plural: string): Re
   );
 }
 
-/** The resource in whose form objects are stored. */
+/** Returns the resource whose API version is used for storage. */
 export function storageResource(storage: string): Resource {
   const found = RESOURCES.find((known) => known.storage === storage);
   if (!found) throw new Error(`no resource is stored as ${storage}`);

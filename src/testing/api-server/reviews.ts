@@ -16,7 +16,7 @@ import { podBinding, type PodBinding, type Tokens } from './tokens.ts';
 
 const DEFAULT_TOKEN_SECONDS = 3_600;
 
-/** Answers requests that only ask a question: who am I, what may I do, and for a token. */
+/** Handles POST requests that store nothing: self-subject reviews and token requests. */
 export function review(context: Context, tokens: Tokens, call: Call): Result | undefined {
   const match = /^\/apis\/(authorization|authentication)\.k8s\.io\/v1\/(selfsubject[a-z]+)$/.exec(
     call.path,

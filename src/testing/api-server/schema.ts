@@ -13,7 +13,7 @@ export interface Schema {
   readonly default?: unknown;
   /** Number of the field in protobuf. */
   readonly number?: number;
-  /** Number of the message that contains it, if Go embeds one struct in another. */
+  /** The protobuf field number of the enclosing struct, if Go embeds one struct in another. */
   readonly embeddedIn?: number;
   readonly 'list-type'?: string;
   readonly 'list-map-keys'?: readonly string[];

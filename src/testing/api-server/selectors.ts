@@ -65,7 +65,7 @@ class LabelSelectorParser {
       case '>':
       case '<': {
         const limit = this.#integer();
-        // A missing value is no number, so it is neither.
+        // A missing label converts to NaN, so it matches neither operator.
         return (labels) =>
           operator === '>' ? Number(labels[key]) > limit : Number(labels[key]) < limit;
       }
@@ -119,7 +119,7 @@ class LabelSelectorParser {
     }
   }
 
-  /** Also true at the end of the text. */
+  /** Whether the next token is a symbol or the end of the text. */
   #isSymbol(): boolean {
     return this.#peek() === '' || SYMBOLS.includes(this.#peek());
   }
@@ -167,7 +167,7 @@ export function parseFieldSelector(text: string, resource: Resource): FieldRequi
   return requirements;
 }
 
-/** Kinds with selectable fields of their own have another message. */
+/** kube-apiserver uses a different message for kinds that have their own selectable fields. */
 function unknownField(field: string, { fields }: Resource): string {
   const names = Object.keys(fields);
   if (names.length > 2) return `field label not supported: ${field}`;

@@ -4,8 +4,8 @@ import type { ApiServerState } from './api-server.ts';
 import { revisionFromJson, revisionToJson } from './object-store.ts';
 
 /**
- * A server that was killed has not saved its last versions. Clients may know them, so the next
- * server must not use them again.
+ * A killed server may not have saved its last resourceVersions. Clients may have seen them, so the next server skips
+ * this many to avoid reusing one.
  */
 const SKIPPED_VERSIONS = 1_000n;
 
@@ -31,10 +31,10 @@ export async function loadState(file: string): Promise<ApiServerState | undefine
   return { format: 1, store: { ...store, ...revision }, tokenKey, certificate };
 }
 
-/** Replaces the file atomically. Only this user can read it, as it contains the key for tokens. */
+/** Replaces the file atomically. Only the owner can read it, because it contains the token signing key. */
 async function saveState(file: string, state: ApiServerState): Promise<void> {
   const unfinished = `${file}.${randomUUID()}`;
-  // Releases that would round the revision reject format 2.
+  // Older releases would round the revision. Format 2 makes them reject the file instead.
   const format = state.store.exactRevision === undefined ? 1 : 2;
   try {
     await writeFile(unfinished, `${JSON.stringify({ ...state, format })}\n`, { mode: 0o600 });
@@ -59,7 +59,7 @@ export class StateFile {
     this.#onError = onError;
   }
 
-  /** Call it when the state has changed. It is saved within a quarter of a second. */
+  /** Marks the state as changed and schedules a save within 250 ms. */
   touch(): void {
     this.#changed = true;
     this.#timer ??= setTimeout(() => {
@@ -68,7 +68,7 @@ export class StateFile {
     }, 250);
   }
 
-  /** Saves changes at once. */
+  /** Saves pending changes immediately. */
   save(): Promise<void> {
     clearTimeout(this.#timer);
     this.#timer = undefined;

@@ -1,7 +1,7 @@
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { isJsonObject, textAt, type KubeObject } from './object.ts';
 
-/** The sender of a request. */
+/** The authenticated user of a request. */
 export interface UserInfo {
   readonly username: string;
   readonly uid?: string;
@@ -9,7 +9,7 @@ export interface UserInfo {
   readonly extra?: Readonly<Record<string, readonly string[]>>;
 }
 
-/** The Pod of a service account token. */
+/** The objects that a service account token is bound to. */
 export interface PodBinding {
   readonly namespace: string;
   readonly serviceAccount: { readonly name: string; readonly uid: string };

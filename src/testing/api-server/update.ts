@@ -82,7 +82,7 @@ export function checkName(object: KubeObject, name: string): void {
   );
 }
 
-/** Replaces `existing` by `sent`, if that is permitted. */
+/** Validates the update and replaces `existing` with `sent`. */
 export function update(
   context: Context,
   route: Route,
@@ -96,7 +96,7 @@ export function update(
   const next = withoutGatedFields(full, resource.storage);
   const writer = { manager: options.fieldManager, subresource };
   const now = formatTime(context.clock.wall());
-  // Once they were emptied, nobody owns fields until the next apply.
+  // After `managedFields` has been reset, ownership is not tracked until the next apply.
   const isTracked = (full.metadata.managedFields ?? []).length > 0;
   const managedFields =
     options.managedFields ??
@@ -111,7 +111,7 @@ export function update(
   const managed = ordered(withMetadata(next, { managedFields }));
   if (options.dryRun) return managed;
   if (isReadyToGo(managed, resource)) {
-    // Watches get the old object, and the answer is the one without the last finalizer.
+    // Watchers receive the old object, while the response has the object without its last finalizer.
     context.store.delete(resource.storage, existing);
     return managed;
   }
@@ -179,7 +179,7 @@ function nextObject(
   );
 }
 
-/** `managedFields` from the client replace the stored ones. If there are none, these are kept. */
+/** `managedFields` from the client replace the stored ones. If the client sends none, the stored ones are kept. */
 function basedOn(
   given: readonly ManagedFieldsEntry[] = [],
   old: readonly ManagedFieldsEntry[] | undefined,
@@ -203,7 +203,7 @@ function hasSameWriters(
   return isSameJson(timeless(entries), timeless(metadata.managedFields));
 }
 
-/** Whether an object that is being deleted has nothing left that keeps it. */
+/** Whether a terminating object has no finalizer or grace period left, so that it can be removed. */
 function isReadyToGo(object: KubeObject, { storage }: Resource): boolean {
   const { deletionTimestamp, finalizers = [], deletionGracePeriodSeconds = 0 } = object.metadata;
   if (deletionTimestamp === undefined || finalizers.length > 0) return false;
@@ -249,18 +249,20 @@ function fixedSpec(pod: KubeObject): object {
   return spec;
 }
 
-/** The API server refuses to delete them. */
+/** Namespaces that cannot be deleted. */
 const PROTECTED_NAMESPACES = new Set(['default', 'kube-system', 'kube-public']);
 const DEFAULT_GRACE_SECONDS = 30;
 
 interface Deletion {
   /** The object after the deletion, or its last state. */
   readonly object: KubeObject;
-  /** Whether it was deleted. If not, it is only marked, as a finalizer or a grace period keeps it. */
+  /**
+   * Whether the object was removed. If not, it is only marked for deletion because of a finalizer or a grace period.
+   */
   readonly gone: boolean;
 }
 
-/** Deletes an object, or marks it for deletion if something keeps it. */
+/** Deletes an object, or marks it for deletion if it has a finalizer or a grace period. */
 export function remove(
   context: Context,
   resource: Resource,

@@ -8,16 +8,16 @@ import { expired, forbiddenValue, StatusError, versionTooLarge } from './api-sta
 import type { Context, Store, StoreEvent } from './object-store.ts';
 
 /**
- * How watches are answered:
+ * The watch behaviour to emulate:
  *
  * - `full`: as by Kubernetes 1.34 and later.
- * - `no-watch-list`: as by Kubernetes 1.29 to 1.31 and 1.33, which refuse `sendInitialEvents`. The watch cache
+ * - `no-watch-list`: as by Kubernetes 1.29 to 1.31 and 1.33, which reject `sendInitialEvents`. The watch cache
  *   holds the last 100 changes.
  * - `no-watch-progress`: as by Kubernetes 1.32, 1.34 and later whose storage does not report its progress: an
  *   etcd before 3.5.13, or k3s on another database. A watch with bookmarks that begins with the initial state
  *   ends with an error.
- * - `held-back`: a proxy on the way passes on the head of the answer and nothing else.
- * - `begun`: it passes on what the server says at once, and nothing later.
+ * - `held-back`: a buffering proxy forwards only the response headers.
+ * - `begun`: a buffering proxy forwards the initial events, but no later ones.
  */
 export type WatchDialect = 'full' | 'no-watch-list' | 'no-watch-progress' | 'held-back' | 'begun';
 
@@ -30,7 +30,7 @@ const NO_PROGRESS =
 const BOOKMARK_EVERY_MS = 60_000;
 /** The last bookmark is sent this long before the server ends the watch. */
 const LAST_BOOKMARK_MS = 2_000;
-/** The lifetime of a watch that names none is between this and twice as many seconds. */
+/** A watch without `timeoutSeconds` ends after a random time between this value and twice this value. */
 const SHORTEST_LIFETIME_SECONDS = 1_800;
 
 interface WatchRequest {
@@ -41,7 +41,7 @@ interface WatchRequest {
 }
 
 /**
- * Checks a watch before its answer starts. The returned function opens it.
+ * Validates a watch request before the response starts. The returned function opens the watch.
  *
  * @throws StatusError if the resourceVersion is invalid, or the server does not support the watch
  */
@@ -77,9 +77,9 @@ class Watch {
   readonly #hub: WatchHub;
   readonly #request: WatchRequest;
   readonly #sink: WatchSink;
-  /** Changes up to this version were sent, or are not wanted. */
+  /** Changes up to this version have already been sent, or precede the start of the watch. */
   #seen = 0n;
-  /** The version at which it starts to send changes. */
+  /** The version from which the watch streams changes. */
   #began = 0n;
   #isFirst = true;
   #over = false;
@@ -99,7 +99,7 @@ class Watch {
     const tellsInitialState = options.sendInitialEvents ?? from === 0n;
     const error = this.#problem(tellsInitialState, from);
     if (error) {
-      // The answer has already started, so the error becomes an event.
+      // The response has already started, so the error is sent as an event.
       this.#sink.write(lineOf('ERROR', error.status));
       this.#end();
       return;
@@ -130,7 +130,7 @@ class Watch {
     this.#sink.end();
   }
 
-  /** Why the watch cannot begin. */
+  /** Returns the error that prevents the watch from starting, if any. */
   #problem(tellsInitialState: boolean, from: bigint): StatusError | undefined {
     const { version: revision, compactedVersion: compacted } = this.#context.store;
     const { dialect, options } = this.#request;
@@ -151,7 +151,7 @@ class Watch {
     for (const object of selected(store, selection, store.version)) {
       if (selection.matches(object)) this.#write('ADDED', object);
     }
-    // Also if the client does not ask for initial events but gives no version.
+    // This bookmark is also sent if the client gave no resourceVersion and did not set `sendInitialEvents`.
     if (options.allowWatchBookmarks && dialect !== 'no-watch-list') {
       this.#bookmark({ annotations: { 'k8s.io/initial-events-end': 'true' } });
     }
@@ -168,7 +168,7 @@ class Watch {
     }
   }
 
-  /** @param lines - what was written for this change to other watches, by the representation */
+  /** @param lines - cache of this event's serialized forms, shared with the other watches */
   #tell(event: StoreEvent, lines: Lines): void {
     if (this.#over || event.version <= this.#seen) return;
     const { selection, as } = this.#request;
@@ -211,7 +211,7 @@ class Watch {
   }
 }
 
-/** The lines for one change. Each is created once, for all watches. */
+/** The serialized forms of one event, by representation. Each is computed once and shared by all watches. */
 type Lines = Map<string, string>;
 
 interface Watcher {
@@ -219,7 +219,7 @@ interface Watcher {
   tell(event: StoreEvent, lines: Lines): void;
 }
 
-/** Passes changes to the watches that need them. They are indexed by name, namespace and resource. */
+/** Dispatches store events to the matching watches, which are indexed by name, namespace and resource. */
 export class WatchHub {
   readonly #watchers = new Map<string, Set<Watcher>>();
   #count = 0;
@@ -261,7 +261,9 @@ export class WatchHub {
   }
 }
 
-/** The change as the selection sees it: an object that starts to match is added, one that stops is deleted. */
+/**
+ * Converts a store event for a selection: an object that starts to match is ADDED, one that stops matching is DELETED.
+ */
 function changeFor(
   event: StoreEvent,
   selection: Selection,

@@ -7,7 +7,7 @@ interface End {
   listener: ChannelListener | undefined;
 }
 
-/** Connections between simulated processes. What is sent arrives at once and in order. */
+/** Connections between simulated processes. Messages arrive in order and take no virtual time. */
 export class DirectNetwork {
   readonly #servers = new Map<
     string,
@@ -68,7 +68,7 @@ export class DirectNetwork {
         });
       },
       backlog: 0,
-      // What is on its way arrives, and a little more does no harm.
+      // No flow control is needed: receivers already handle messages that were in flight when they paused.
       pause: () => undefined,
       resume: () => undefined,
       end: () => soon(() => soon(() => this.#end(pipe, 'the other side has ended it'))),

@@ -12,8 +12,8 @@ import { VirtualStream } from './stream.ts';
 const DEFAULT_DEADLINE_MS = 10_000;
 
 /**
- * The requests of one simulated process to an API server in memory. Answers take no time. If the
- * network is cut, a request ends at its deadline.
+ * The requests of one simulated process to an in-memory API server. They take no virtual time. While the process is
+ * disconnected, a request times out at its deadline.
  */
 export class DirectRequests implements Requests {
   readonly #answers: DirectAnswers;
@@ -44,14 +44,14 @@ export class DirectRequests implements Requests {
     );
   }
 
-  /** Breaks all connections. */
+  /** Resets the connections of all open watches. */
   breakWatches(): void {
     for (const watch of this.#watches) {
       this.#host.run(() => watch.destroy(new Error('the connection was reset')));
     }
   }
 
-  /** The process is gone, so nothing is delivered. */
+  /** Closes all watches without notifying the process, which has crashed. */
   close(): void {
     for (const watch of this.#watches) watch.close();
   }

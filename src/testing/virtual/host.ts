@@ -6,25 +6,26 @@ const EPOCH = Date.UTC(2026, 0, 1);
 
 const ROUNDING_MS = 1e-6;
 
-/** The machine of one simulated process. It can be stopped, killed or cut off. */
+/** The machine of one simulated process. It can be paused, crashed or disconnected. */
 export class Host implements Clock {
   readonly #time: VirtualTime;
-  /** The active timers, each with the place that has set it. */
+  /** The active timers, each with the stack trace of its creation if tracing is on. */
   readonly #timers = new Set<{ source: Error | undefined }>();
   #state: 'running' | 'paused' | 'crashed' = 'running';
   #deferred: (() => void)[] = [];
-  /** Until when the current code keeps the process busy. */
+  /** The virtual time until which the process is stalled. */
   #busyUntil = 0;
-  /** Whether somebody looks at the process from outside. */
+  /** True during `peek`, while a test inspects the process. */
   #watched = false;
-  /** The error of its wall clock: milliseconds. */
+  /** The offset of the wall clock, in milliseconds. */
   skew = 0;
-  /** The speed of its clocks: with 1.1 they gain six seconds a minute. */
+  /** The speed of the clocks: at 1.1 they gain six seconds a minute. */
   rate = 1;
-  /** Whether no packet reaches or leaves it. */
+  /** Whether the process is disconnected from the network. */
   cut = false;
   /**
-   * Called whenever the process reads its clock or sends something. Returns for how many milliseconds it stops there.
+   * Called whenever the process reads its clock or sends something. Returns how many milliseconds it stalls at that
+   * point.
    */
   hesitation: (() => number) | undefined;
 
@@ -58,22 +59,22 @@ export class Host implements Clock {
     return EPOCH + this.localOf(this.reached) + this.skew;
   }
 
-  /** The value of its monotonic clock at this true time. */
+  /** Converts global virtual time to the monotonic clock of this process. */
   localOf(moment: number): number {
     return moment * this.rate;
   }
 
-  /** The true time that the current code has reached. After a stall it is later than now. */
+  /** The global virtual time as seen by the running code. After a stall, it is ahead of the simulation's time. */
   get reached(): number {
     return this.#watched ? this.#time.now : Math.max(this.#time.now, this.#busyUntil);
   }
 
-  /** Whether it would react at once. */
+  /** Whether the process is running and not stalled. */
   get awake(): boolean {
     return this.#state === 'running' && this.#busyUntil <= this.#time.now;
   }
 
-  /** Reads something from the process, even if that is stopped. */
+  /** Inspects the process at the current virtual time, ignoring stalls and causing none. */
   peek<T>(look: () => T): T {
     this.#watched = true;
     try {
@@ -84,14 +85,14 @@ export class Host implements Clock {
   }
 
   /**
-   * Stops the process for a while in the middle of its code. Then the code continues with a later
-   * clock, and everything else has waited.
+   * Simulates a pause in the middle of synchronous code. The code continues with a later clock, and the process's other
+   * tasks are delayed until then.
    */
   stall(duration: number): void {
     this.#busyUntil = this.reached + duration;
   }
 
-  /** The process may stop here, see `hesitation`. */
+  /** A point at which the process may stall, see `hesitation`. */
   hesitate(): void {
     if (this.#watched || !this.hesitation) return;
     const duration = this.hesitation();
@@ -112,7 +113,7 @@ export class Host implements Clock {
     };
   }
 
-  /** Runs a task in the process: at once, when the process continues, or never. */
+  /** Runs a task in the process: immediately, after a pause or stall has ended, or never if the process has crashed. */
   run(task: () => void): void {
     if (this.#state === 'crashed') return;
     if (this.#state === 'paused') this.#deferred.push(task);
@@ -138,7 +139,7 @@ export class Host implements Clock {
 
   #trueDelay(delay: number): number {
     const late = this.reached - this.#time.now;
-    // A timer never fires too early by the clock of its process.
+    // Round up, so that a timer never fires early by the clock of its process.
     return this.rate === 1 ? late + delay : late + Math.max(0, delay) / this.rate + ROUNDING_MS;
   }
 }

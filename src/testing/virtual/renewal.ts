@@ -10,13 +10,13 @@ import {
 import type { Store } from '../api-server/object-store.ts';
 
 const LEASE_PATH = /^\/apis\/coordination\.k8s\.io\/v1\/namespaces\/([^/]+)\/leases\/([^/]+)$/;
-/** As a client writes it and the API server returns it. */
+/** The normalized MicroTime format, which the API server returns unchanged. */
 const MICRO_TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{6}Z$/;
 
 /**
- * Stores a renewal that changes nothing but `renewTime`, as the API server would, and returns the new Lease. An idle
- * process sends 720 of them an hour, so they do not take the long way through text and validation. Undefined if the
- * request is anything else.
+ * Fast path for a renewal that changes only `renewTime`: stores it as the API server would, and returns the new Lease.
+ * An idle process sends 720 renewals an hour, so they skip serialization and validation. Returns undefined for any
+ * other request.
  *
  * @param wall - current time: milliseconds since the epoch
  */
@@ -43,7 +43,7 @@ export function renew(
   return store.put('leases', withMetadata(renewed, { managedFields }));
 }
 
-/** Without what clients omit or send empty. */
+/** Normalizes a Lease for comparison by removing the fields that clients omit or send empty. */
 function sendable(lease: unknown): Json {
   const { managedFields: _, annotations, ...metadata } = objectAt(lease, 'metadata');
   const hasAnnotations = Object.keys(objectAt(annotations)).length > 0;

@@ -1,6 +1,6 @@
 import type { WatchStream } from '../../kube/informer/watch-stream.ts';
 
-/** The body of a watch. */
+/** The response body of a watch. */
 export class VirtualStream implements WatchStream {
   #kept: Buffer[] = [];
   #paused = false;
@@ -38,7 +38,7 @@ export class VirtualStream implements WatchStream {
     this.#flow();
   }
 
-  /** The server has ended the watch in order. */
+  /** Called when the server ends the watch gracefully. */
   finish(): void {
     this.#over(undefined);
   }
@@ -49,7 +49,7 @@ export class VirtualStream implements WatchStream {
     this.#over(error);
   }
 
-  /** Delivers everything that was held back. */
+  /** Delivers the buffered data, unless the stream is paused. */
   #flow(): void {
     if (this.#paused || !this.#onBytes) return;
     const bytes = Buffer.concat(this.#kept.splice(0));

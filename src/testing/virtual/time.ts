@@ -3,7 +3,7 @@ import { setImmediate } from 'node:timers';
 /** A condition was not met in time. */
 export class NotInTime extends Error {
   override readonly name = 'NotInTime';
-  /** The condition. */
+  /** A description of the condition. */
   readonly what: string;
 
   constructor(what: string, most: number) {
@@ -12,9 +12,12 @@ export class NotInTime extends Error {
   }
 }
 
-/** Virtual time. It moves only when asked to, and only when nothing is left to do at the current moment. */
+/** Virtual time. It advances only on request, and only after all work at the current time has finished. */
 export class VirtualTime {
-  /** The next one is last. Those that are due at the same time are called in the order in which they were set. */
+  /**
+   * Sorted so that the next timer to fire is last. Timers that are due at the same time fire in the order of their
+   * creation.
+   */
   readonly #timers: Timer[] = [];
   readonly #afterStep: (() => void)[] = [];
   readonly #drain: () => Promise<void>;
@@ -40,7 +43,7 @@ export class VirtualTime {
     };
   }
 
-  /** The place before all timers that are due at this time or earlier. */
+  /** The index of the first timer that is due at `at` or earlier. */
   #placeOf(at: number): number {
     let low = 0;
     let high = this.#timers.length;
@@ -64,7 +67,7 @@ export class VirtualTime {
     this.#now = Math.max(this.#now, until);
   }
 
-  /** Moves time until `holds` returns `true`. Fails if that takes more than `most` milliseconds. */
+  /** Advances time until `holds` returns `true`. Fails if that takes more than `timeoutMs`. */
   async runUntil(holds: () => boolean, most: number, what = 'condition'): Promise<void> {
     const until = this.#now + most;
     await this.#drain();
@@ -75,7 +78,7 @@ export class VirtualTime {
     }
   }
 
-  /** Moves time until the promise is settled. */
+  /** Advances time until the promise is settled. */
   async settled<T>(promise: Promise<T>, most = 600_000): Promise<T> {
     let over = false;
     const finish = (): void => void (over = true);
@@ -98,10 +101,10 @@ export class VirtualTime {
   }
 }
 
-/** Node's own function, as a test may replace the global one by a fake. */
+/** Saves the real `setImmediate`, because a test may replace the global with a fake. */
 const immediate = setImmediate;
 
-/** All microtasks run before an immediate. */
+/** Waits for all pending microtasks, which always run before an immediate. */
 function byEventLoop(): Promise<void> {
   return new Promise((resolve) => immediate(resolve));
 }
