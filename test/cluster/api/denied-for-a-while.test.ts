@@ -9,7 +9,10 @@ const USER = 'worker';
 
 const fixture = useFixture();
 
-/** Everything that waits for the API server: resolves once it has got what it waits for. */
+/**
+ * Starts one of each kind of operation that waits for the API server. Each promise resolves when its operation
+ * succeeds.
+ */
 function waits(leasehold: Leasehold): Promise<unknown>[] {
   const job = leasehold.once('job', { every: '1s', atMost: '1s' });
   return [
@@ -26,8 +29,8 @@ function waits(leasehold: Leasehold): Promise<unknown>[] {
   ];
 }
 
-describe('a permission that is denied for a while', () => {
-  test('is waited for, as after a restart of the API server', async () => {
+describe('a temporarily denied permission', () => {
+  test('is retried until it is granted, as after a restart of the API server', async () => {
     const { cluster, namespace } = fixture();
     const kubeconfig = await fixture().user(USER, applicationRules());
     const { leasehold, events } = await client(cluster, namespace, { kubeconfig });
@@ -46,7 +49,7 @@ describe('a permission that is denied for a while', () => {
     const waiting = Promise.all(waits(leasehold));
     const troubled = (): Set<string> =>
       new Set(events.flatMap((event) => (event.type === 'api-trouble' ? event.lease : [])));
-    await eventually('trouble of all', () => troubled().size >= 6);
+    await eventually('an API error for every Lease', () => troubled().size >= 6);
     await cluster.grant(namespace, { kind: 'User', name: USER }, applicationRules());
     await waiting;
     for (const event of events) {

@@ -12,7 +12,7 @@ const ROOT = join(import.meta.dirname, '../../..');
 const NAMESPACE = 'leasehold-examples';
 const names = globSync('examples/*/play.ts', { cwd: ROOT })
   .map((path) => join(path, '..'))
-  // Some examples are about the program alone.
+  // Some examples have no manifests.
   .filter((directory) => existsSync(join(ROOT, directory, 'kustomization.yaml')));
 
 interface Container {
@@ -33,7 +33,7 @@ interface Manifest {
   };
 }
 
-describe('the manifests of', () => {
+describe('the example manifests', () => {
   let cluster: ClusterAccess;
   let kubectl: (words: readonly string[]) => Promise<string>;
 
@@ -49,8 +49,8 @@ describe('the manifests of', () => {
     };
   });
 
-  test.each(names)('%s are taken by an API server', async (directory) => {
-    // Unknown fields are refused.
+  test.each(names)('of %s are accepted by the API server', async (directory) => {
+    // kubectl rejects unknown fields.
     const output = await kubectl(['apply', '-k', directory]);
     expect(output).toMatch(/^serviceaccount\/leasehold-example /m);
     const manifests = loadAll(await kubectl(['kustomize', directory])) as Manifest[];
@@ -63,7 +63,7 @@ describe('the manifests of', () => {
     });
     const [ours, ...others] = containers.filter(({ image }) => image.includes('leasehold'));
     expect(others).toEqual([]);
-    // The program of the sidecar's Pod is in Python.
+    // The sidecar example is written in Python, so it has no main.ts.
     const isOfNode = existsSync(join(ROOT, directory, 'main.ts'));
     expect(ours).toMatchObject(
       isOfNode

@@ -1,7 +1,7 @@
 import type { ClusterAccess } from '../../../harness/cluster/access.ts';
 import { startElector, type Elector } from '../../../harness/cluster/elector.ts';
 
-/** In milliseconds. */
+/** Leader election timings, in milliseconds. */
 export interface Times {
   readonly leaseDuration: number;
   readonly renewDeadline: number;

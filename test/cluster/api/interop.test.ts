@@ -8,7 +8,7 @@ import { goCandidate, type Times } from './go-candidate.ts';
 import { seen, stands } from '../../integration/any-server/elections.ts';
 import { client, leasePath, until, type Client } from '../../../harness/cluster/helpers.ts';
 
-/** Milliseconds. Nothing lapses in these. */
+/** Long enough that no Lease expires during a test. */
 const LONG: Times = { leaseDuration: 120_000, renewDeadline: 115_000, retryPeriod: 200 };
 const ROUNDS = 10;
 
@@ -24,7 +24,7 @@ beforeAll(async () => {
 });
 
 describe('an election shared with client-go', () => {
-  it(`is handed over ${String(2 * ROUNDS)} times, and nobody leads beside another`, async () => {
+  it(`is handed over ${String(2 * ROUNDS)} times, and never has two leaders`, async () => {
     const name = 'shared';
     const election = own.leasehold.election(name, LONG);
     const go = await goCandidate(fixture(), name, LONG);
@@ -43,11 +43,11 @@ describe('an election shared with client-go', () => {
       go.release(2 * LONG.retryPeriod);
       const again = go.waitFor('started-leading', round + 1).then(() => undefined);
       const term = await Promise.race([campaign, again]);
-      // Where this process was slower than that pause, it leads again.
+      // If this process was slower than client-go's pause, client-go leads again: repeat the round.
       if (!term) continue;
       campaign = undefined;
       handovers += 1;
-      // Their claim ends when they are told to release, ours begins now.
+      // client-go's term ends when it is told to release. Ours must begin after that.
       expect(Date.now()).toBeGreaterThanOrEqual(releasedAt);
       expect(releasedAt).toBeGreaterThanOrEqual(Math.floor(theirs.unixMilliseconds));
       expect(term.fence).toBeGreaterThan(fence);
@@ -68,7 +68,7 @@ describe('an election shared with client-go', () => {
     }
     await go.quit();
     const last = await fixture().lease(name);
-    // What client-go leaves behind and what we leave behind is the same.
+    // A Lease released by leasehold must look like one released by client-go.
     const term = await election.acquire();
     await term.resign();
     const ours = await fixture().lease(name);
@@ -80,12 +80,12 @@ describe('an election shared with client-go', () => {
     });
   }, 600_000);
 
-  it('does not show the value of a leader that died as that of the client-go candidate that follows', async () => {
+  it("does not attribute a dead leader's value to the client-go leader that succeeds it", async () => {
     const name = 'followed';
     const term = await own.leasehold.election(name, LONG).acquire({ value: 'of the dead' });
     const observing = observer.leasehold.election(name, LONG);
     await seen(observing, ({ value }) => value === 'of the dead');
-    // As if it had died: somebody renames the leader, and nobody renews.
+    // Simulate a crash of the leader: change the holder to an identity that never renews.
     const go = await goCandidate(fixture(), name, LONG);
     const { cluster, namespace } = fixture();
     const patch = { spec: { holderIdentity: 'dead', leaseDurationSeconds: 1 } };
@@ -103,7 +103,7 @@ describe('an election shared with client-go', () => {
     await next.resign();
   });
 
-  it('leaves it alone, which states no priority, and follows it', async () => {
+  it('does not preempt a client-go leader, which has no priority, and takes over when it resigns', async () => {
     const name = 'go-leads';
     const go = await goCandidate(fixture(), name, LONG);
     await go.waitFor('started-leading');
@@ -121,7 +121,7 @@ describe('an election shared with client-go', () => {
   });
 });
 
-/** The Lease after so many further renewals. */
+/** Returns the Lease after `count` more renewals. */
 async function renewals(name: string, count: number): Promise<Lease | undefined> {
   let last: Lease | undefined;
   for (let renewal = 0; renewal <= count; renewal += 1) {

@@ -8,7 +8,7 @@ const SHORT: Times = { leaseDuration: 6_000, renewDeadline: 4_000, retryPeriod: 
 const fixture = useFixture();
 
 describe('an election shared with client-go', () => {
-  it('is taken over after a crash of client-go, and not before its lease has run out', async () => {
+  it('is taken over after client-go crashes, but not before its lease expires', async () => {
     const name = 'crash-of-theirs';
     const own = await client(fixture().cluster, fixture().namespace);
     const go = await goCandidate(fixture(), name, SHORT);
@@ -22,7 +22,7 @@ describe('an election shared with client-go', () => {
     await own.leasehold.close();
   });
 
-  it('is taken over by client-go after a crash of ours, and not before', async () => {
+  it('is taken over by client-go after leasehold crashes, but not before the lease expires', async () => {
     const name = 'crash-of-ours';
     const times = ['--lease-duration', '6s', '--renew-deadline', '4s', '--retry-period', '200ms'];
     const ours = fixture().start('elect', name, ...times, '--', 'sh', '-c', 'echo leads; cat');

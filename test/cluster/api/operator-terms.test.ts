@@ -11,12 +11,12 @@ import {
 } from '../../integration/any-server/synced-operator.ts';
 
 const fixture = useFixture();
-/** Nobody leads in this test because a Lease has lapsed. */
+/** Long enough that no takeover in this test is caused by an expired Lease. */
 const FOREVER_MS = 600_000;
 
-// Two Pods with a program that uses client-go and knows nothing of leasehold: one is killed while it leads, and the
-// other one leads when the kubelet has reported that.
-test('a program with client-go is followed when its container has ended, with no more than the documented rights', async () => {
+// Two Pods run a plain client-go program. The leader is killed, and the other Pod takes over as soon as the kubelet has
+// reported the terminated container.
+test('the operator releases the Lease of a client-go leader whose container terminated, using only the documented permissions', async () => {
   const { cluster, namespace } = fixture();
   const { kubeconfig } = await fixture().pod('operator', 'operator', OPERATOR_RULES);
   const lease = (): Promise<Lease> => fixture().mustLease('controller');
@@ -27,7 +27,7 @@ test('a program with client-go is followed when its container has ended, with no
       kubeconfigPath: kubeconfig,
       namespace,
       name: 'controller',
-      // As controller-runtime does it: the hostname and a UUID.
+      // The identity format of controller-runtime: the hostname and a UUID.
       identity: `${pod}_${randomUUID()}`,
       leaseDurationMilliseconds: FOREVER_MS,
       renewDeadlineMilliseconds: FOREVER_MS / 2,
@@ -44,7 +44,7 @@ test('a program with client-go is followed when its container has ended, with no
   await first.kill();
   const { spec } = await lease();
   expect(spec?.holderIdentity).toMatch(/^controller-0_/);
-  // What was renewed in the second of the end is unclear.
+  // Termination times have a resolution of one second, so a renewal in the same second would be ambiguous.
   const renewed = Date.parse(spec?.renewTime ?? '');
   await eventually('the next second', () => Date.now() >= renewed + 1_000);
   const containerID = await reportEnd(cluster, namespace, 'controller-0');

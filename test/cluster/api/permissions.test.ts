@@ -18,7 +18,7 @@ function result(finished: Finished): unknown {
   return JSON.parse(finished.output);
 }
 
-/** The uses for which doctor finds all permissions. */
+/** The use cases for which doctor reports that all permissions are granted. */
 function permitted({ output }: Finished): (string | undefined)[] {
   const { findings } = JSON.parse(output) as {
     findings: { check: string; level: string; data?: { use?: string } }[];
@@ -28,8 +28,8 @@ function permitted({ output }: Finished): (string | undefined)[] {
     .map(({ data }) => data?.use);
 }
 
-describe('what is said to be permission enough suffices', () => {
-  test('for locks and elections, in the README', async () => {
+describe('the documented permissions are sufficient', () => {
+  test('for locks and elections, as listed in the README', async () => {
     const { namespace } = fixture();
     const kubeconfig = await fixture().user('application', applicationRules());
     const [a, b] = await Promise.all([
@@ -55,7 +55,7 @@ describe('what is said to be permission enough suffices', () => {
     expect(await Program.start(words, {}).finished).toMatchObject({ code: 0, errors: '' });
   });
 
-  test('for those who look, in the ClusterRole leasehold-viewer', async () => {
+  test('for read-only commands, with the ClusterRole leasehold-viewer', async () => {
     const { namespace } = fixture();
     const kubeconfig = await fixture().user('viewer', rulesOfRole('leasehold-viewer'));
     const holder = await fixture().pod('holder', 'application', applicationRules());
@@ -69,7 +69,7 @@ describe('what is said to be permission enough suffices', () => {
     await eventually('a watch', () => watching.errors.includes('watching'));
     const doctor = await run(kubeconfig, 'doctor', '-o', 'json');
     expect(permitted(doctor)).toEqual(['ls', 'describe, watch']);
-    // That this user may have no locks is no fault.
+    // doctor must not report it as a problem that this user cannot acquire locks.
     expect(doctor.output).not.toMatch(/"level": "(bad|warning)",\s+"message": "[^"]*not permitted/);
     await held.release();
     await watching.printed(/ released +seen /);
@@ -77,7 +77,7 @@ describe('what is said to be permission enough suffices', () => {
     await leasehold.close();
   });
 
-  test('for those who repair, in the ClusterRole leasehold-repair', async () => {
+  test('for repair commands, with the ClusterRole leasehold-repair', async () => {
     const { cluster, namespace } = fixture();
     const kubeconfig = await fixture().user('repair', rulesOfRole('leasehold-repair'));
     const { leasehold } = await client(cluster, namespace, { identity: 'mended' });
@@ -129,7 +129,7 @@ describe('what is said to be permission enough suffices', () => {
     });
     await leasehold.close();
     await running;
-    // It is bad that this user may have no locks; about the rest doctor agrees.
+    // doctor reports that this user cannot acquire locks, but confirms the other permissions.
     const doctor = await run(kubeconfig, 'doctor', '-o', 'json');
     expect(permitted(doctor)).toEqual(['ls', 'release, revoke, resign']);
     expect(doctor.output).toContain('"check": "latency"');

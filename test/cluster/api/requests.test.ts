@@ -20,7 +20,7 @@ const resource = 'leases';
 let cluster: Cluster;
 let namespace: string;
 
-/** A cluster of its own: the server counts the requests of everybody. */
+/** Uses a dedicated cluster, because the API server's metrics count the requests of all clients. */
 beforeAll(async () => {
   cluster = await startCluster();
   namespace = await cluster.createNamespace();
@@ -35,12 +35,12 @@ function count(counts: RequestCounts, verb: string, code?: string): number {
 }
 
 interface WriteHistory {
-  /** Resolves when the types of the events since the watch began satisfy. */
+  /** Resolves when the event types received so far satisfy the predicate. */
   until(satisfies: (types: readonly string[]) => boolean): Promise<void>;
   stop(): Promise<string[]>;
 }
 
-/** Follows what is stored in one Lease from now on: one event for each write that took effect. */
+/** Watches one Lease from now on. Each successful write produces one event. */
 async function watchWrites(
   access: ClusterAccess,
   inNamespace: string,
@@ -66,7 +66,7 @@ async function watchWrites(
   };
 }
 
-/** How many watches of Leases the API server serves now. */
+/** The number of Lease watches that are open on the API server. */
 async function watches(): Promise<number> {
   const line = /^apiserver_longrunning_requests\{([^}]*)\} (\S+)$/gm;
   return [...(await cluster.metrics()).matchAll(line)]
@@ -75,8 +75,8 @@ async function watches(): Promise<number> {
 }
 
 /**
- * How many reads so many new watches cost where the server sends no initial events: one each, and one for a kind
- * of watch that the server ends as soon as it is open, which the process does not try again.
+ * The extra reads that `watchCount` new watches need if the server does not support initial events: one each, plus one
+ * for the first attempt, which the server ends immediately and the process does not repeat.
  */
 async function readsFor(watchCount: number): Promise<number> {
   const stopping = new AbortController();
@@ -93,7 +93,7 @@ async function readsFor(watchCount: number): Promise<number> {
   return watchCount + 1;
 }
 
-/** How many connections of this process to the API server are established. */
+/** The number of established connections from this process to the API server. */
 function connections(access: ClusterAccess): number {
   const port = Number(new URL(access.url).port).toString(16).toUpperCase().padStart(4, '0');
   const own = new Set(
@@ -138,7 +138,7 @@ describe('requests, counted by the API server', () => {
     expect(await leaseNames(cluster, namespace)).toEqual([]);
   });
 
-  it('acquire and release of a free lock are two writes and no read', async () => {
+  it('acquiring and releasing a free lock takes two writes and no read', async () => {
     const cycles = 50;
     const lock = a.leasehold.lock('free');
     const { counts, readsOfServer } = await countLeaseRequests(
@@ -155,10 +155,10 @@ describe('requests, counted by the API server', () => {
   });
 
   it.each([
-    // A hold of over a second is watched, a shorter one is not: its first try to release is refused.
-    ['that is held for long', true],
-    ['that is held for a moment', false],
-  ])('a contended lock %s costs a join and a grant', async (what, isLong) => {
+    // A lock is watched once it is held for over a second. Without a watch, the first release attempt gets a conflict.
+    ['with a long hold', true],
+    ['with a short hold', false],
+  ])('a contended lock %s takes one write to enqueue and one to grant', async (what, isLong) => {
     const name = what.replaceAll(' ', '-');
     const refusedDeletes = isLong ? 0 : 1;
     const watchesBefore = await watches();
@@ -169,7 +169,7 @@ describe('requests, counted by the API server', () => {
       async () => {
         const waiting = b.leasehold.lock(name).acquire();
         await history.until((types) => types.length === 1);
-        // This test's, the holder's, and two of the waiter: of the lock and of the holder's session.
+        // Four watches: this test's, the holder's, and the waiter's on the lock and on the holder's session.
         if (isLong) await until(watches, (now) => now >= watchesBefore + 4);
         await held.release();
         await (await waiting).release();
@@ -177,18 +177,18 @@ describe('requests, counted by the API server', () => {
       },
       (seen) => count(seen, 'DELETE', '200') === 1,
     );
-    // The join, the grant, and the end of the next hold: nothing else was stored.
+    // The only writes are the enqueue, the grant, and the second holder's release.
     expect(await history.stop()).toEqual(['MODIFIED', 'MODIFIED', 'DELETED']);
     expect(count(counts, 'POST')).toBe(1);
     expect(count(counts, 'POST', '409')).toBe(1);
     expect(count(counts, 'PATCH')).toBe(1);
-    // On a machine that is busy a moment may last for a second.
+    // On a busy machine, even the short hold may last a second and be watched.
     expect(count(counts, 'DELETE', '409')).toBeLessThanOrEqual(refusedDeletes);
     const expectedReads = refusedDeletes + readsOfServer + (await readsFor(3));
     expect(count(counts, 'GET')).toBeLessThanOrEqual(expectedReads);
   });
 
-  it('an idle waiter writes nothing but the heartbeat of its process, and reads next to nothing', async () => {
+  it("an idle waiter writes only its session's heartbeat, and makes almost no reads", async () => {
     const held = await a.leasehold.lock('idle').acquire();
     const history = await watchWrites(cluster, namespace, 'idle');
     const waiting = b.leasehold.lock('idle').acquire();
@@ -200,7 +200,7 @@ describe('requests, counted by the API server', () => {
     const heartbeat = await watchWrites(cluster, namespace, session);
     const { counts, readsOfServer } = await countLeaseRequests(
       cluster,
-      // Some ten seconds.
+      // Three heartbeats take about ten seconds.
       () => heartbeat.until((types) => types.length >= 3),
       (seen) => count(seen, 'PUT', '200') >= 3,
     );
@@ -212,7 +212,7 @@ describe('requests, counted by the API server', () => {
     await (await waiting).release();
   });
 
-  it('a wait that is given up costs its join and one write more', async () => {
+  it('a cancelled wait takes one write to enqueue and one to dequeue', async () => {
     const held = await a.leasehold.lock('cancelled').acquire();
     const stop = new AbortController();
     const { counts } = await countLeaseRequests(
@@ -234,7 +234,7 @@ describe('requests, counted by the API server', () => {
     await held.release();
   });
 
-  it('a member writes twice, and once more for each shard that begins, and that ends', async () => {
+  it('a shard member writes once to join and to leave, and once to start and to stop each shard', async () => {
     const shards = 20;
     const stop = new AbortController();
     const { counts, readsOfServer } = await countLeaseRequests(
@@ -260,7 +260,7 @@ describe('requests, counted by the API server', () => {
     expect(count(counts, 'POST', '201')).toBe(shards + 1);
     expect(count(counts, 'DELETE', '200')).toBe(shards + 1);
     expect(count(counts, 'PATCH')).toBe(0);
-    // Of the group, and of each lock that it held for a while.
+    // One watch for the group, and one for each shard lock that was held long enough.
     const expectedReads = readsOfServer + (await readsFor(shards + 1));
     expect(count(counts, 'GET')).toBeLessThanOrEqual(expectedReads);
   });
@@ -268,7 +268,7 @@ describe('requests, counted by the API server', () => {
 
 describe('a process with a thousand locks', () => {
   it('renews one session, and watches no more locks than its limit', async () => {
-    // Long enough that a busy machine does not lose the session, which would leave it behind.
+    // Long enough that the session does not expire on a busy machine, which would leave its Lease behind.
     const ttl = 15;
     const connectionsBefore = connections(cluster);
     const many = await client(cluster, namespace, { identity: 'many', ttl: `${String(ttl)}s` });
@@ -291,12 +291,12 @@ describe('a process with a thousand locks', () => {
       (seen) => count(seen, 'PUT', '200') >= 2,
     );
     const elapsed = (performance.now() - startedAt) / 1_000;
-    // One write per third of a ttl, and the API server's own heartbeat.
+    // One write every third of the TTL, plus the API server's own heartbeat.
     expect(count(counts, 'PUT')).toBeLessThanOrEqual(Math.ceil(elapsed / (ttl / 3)) + 2);
     for (const verb of ['POST', 'PATCH', 'DELETE']) expect(count(counts, verb)).toBe(0);
     expect(holds.every((held) => held.valid)).toBe(true);
-    // 16 for requests, 4 for heartbeats, 16 for watches and one that the others share; the rest are
-    // the test's own.
+    // 16 connections for requests, 4 for heartbeats, 16 for watches and one that the remaining watches share. The rest
+    // belong to the test.
     await until(
       () => Promise.resolve(connections(cluster) - connectionsBefore),
       (opened) => opened <= 40,
@@ -308,7 +308,7 @@ describe('a process with a thousand locks', () => {
 });
 
 describe('leasehold ls', () => {
-  it('sends list requests and nothing else', async () => {
+  it('sends only list requests', async () => {
     const { counts, readsOfServer } = await countLeaseRequests(
       cluster,
       async () => {

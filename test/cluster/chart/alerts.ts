@@ -4,7 +4,7 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import { chart, render, root } from '../../../harness/helm/helm.ts';
 import { evaluate, findPrometheus, type Firing, type Scrape } from './prometheus.ts';
 
-/** On a machine that has never built Helm and Prometheus' engine. */
+/** Long enough to build Helm and the Prometheus engine on a machine without a cache. */
 const BUILD_MS = 900_000;
 const MINUTE_MS = 60_000;
 
@@ -17,13 +17,13 @@ interface MonitoredWorld {
 }
 
 interface Case<Scene> {
-  /** What must fire the alert. */
+  /** Causes the condition that must fire the alert. */
   readonly trouble: (scene: Scene) => Promise<void> | void;
-  /** By when it must fire: minutes after the trouble began. */
+  /** The alert must fire within this many minutes after the fault began. */
   readonly within: number;
-  /** What comes close to that, and must not fire it. */
+  /** Causes a similar but harmless condition, which must not fire the alert. */
   readonly harmless: (scene: Scene) => Promise<void> | void;
-  /** With honorLabels. */
+  /** The expected labels of the alert when `honorLabels` is on. */
   readonly labels: Readonly<Record<string, string>>;
   readonly summary: string;
 }
@@ -36,7 +36,7 @@ interface Panel {
 
 let rules: { readonly groups: readonly { readonly rules: readonly { alert: string }[] }[] };
 
-/** The times in which this alert fired. */
+/** Returns the intervals in which this alert fired. */
 export async function firings(
   { scrapes }: Pick<MonitoredWorld, 'scrapes'>,
   name: string,
@@ -55,9 +55,9 @@ export async function allFirings(scrapes: readonly Scrape[]): Promise<readonly F
 }
 
 /**
- * Tries each alert that the chart has with these values, by Prometheus' own engine.
+ * Tests each alert that the chart renders with these values, using the real Prometheus engine.
  *
- * @param home - the namespace of what is scraped
+ * @param home - the namespace of the scraped Pods
  */
 export function tryAlerts<Scene extends { readonly world: MonitoredWorld }>(
   values: string,
@@ -71,7 +71,7 @@ export function tryAlerts<Scene extends { readonly world: MonitoredWorld }>(
     rules = manifests.find(({ kind }) => kind === 'PrometheusRule')?.spec as typeof rules;
   }, BUILD_MS);
 
-  test('every alert is tried, and docs/alerts.md says what to do', async () => {
+  test('every alert has a test case and a section in docs/alerts.md', async () => {
     const names = rules.groups.flatMap((group) => group.rules.map(({ alert }) => alert));
     expect(Object.keys(cases)).toEqual(names);
     const runbook = await readFile(join(root, 'docs/alerts.md'), 'utf8');
@@ -79,7 +79,7 @@ export function tryAlerts<Scene extends { readonly world: MonitoredWorld }>(
   });
 
   describe.each(Object.entries(cases))('%s', (name, { trouble, within, harmless, ...expected }) => {
-    test('fires, from the first event after a start on', async () => {
+    test('fires on its fault, even if that is the first event after startup', async () => {
       const scene = await start();
       const { world } = scene;
       const began = world.now;
@@ -103,7 +103,7 @@ export function tryAlerts<Scene extends { readonly world: MonitoredWorld }>(
       }
     });
 
-    test('is silent when it should be', async () => {
+    test('does not fire on a similar but harmless condition', async () => {
       const scene = await start();
       await harmless(scene);
       await scene.world.advance(within + 5);
@@ -112,7 +112,10 @@ export function tryAlerts<Scene extends { readonly world: MonitoredWorld }>(
   });
 }
 
-/** Checks that each query of a dashboard, and of its variables, returns series, which have the labels of its legend. */
+/**
+ * Checks that each query of a dashboard, including those of its variables, returns series with the labels that its
+ * legend uses.
+ */
 export async function expectSeries(
   file: string,
   { scrapes }: MonitoredWorld,
@@ -128,7 +131,7 @@ export async function expectSeries(
     }),
   );
   const targets = [...panels, ...variables].filter(isAsked).flatMap((one) => one.targets ?? []);
-  // As Grafana replaces the variables, where everything is selected and 15 s is the interval of scrapes.
+  // Substitute variables as Grafana does with everything selected and a scrape interval of 15 s.
   const queries = targets.map(({ expr }) =>
     expr.replaceAll('$__rate_interval', '1m').replaceAll(/\$(job|namespace|server)/g, '.*'),
   );

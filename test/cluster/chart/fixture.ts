@@ -2,10 +2,10 @@ import { beforeAll } from 'vitest';
 import { findKubectl } from '../../../harness/cluster/binaries.ts';
 import { findHelm } from '../../../harness/helm/helm.ts';
 
-/** On a machine that has never built them. */
+/** Long enough to build Helm and kubectl on a machine without a cache. */
 const BUILD_MS = 900_000;
 
-/** Builds Helm and kubectl before the tests of a file, if they are not there. */
+/** Builds Helm and kubectl before the tests of a file, unless they are cached. */
 export function useTools(): void {
   beforeAll(async () => {
     await findHelm();

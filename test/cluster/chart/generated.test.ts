@@ -12,8 +12,8 @@ import { byName, type Manifest } from '../../../harness/helm/manifests.ts';
 
 useTools();
 
-describe('what is made of the chart', () => {
-  test('is up to date: else run `npm run chart`', async () => {
+describe('the files generated from the chart', () => {
+  test('are up to date (if not, run `npm run chart`)', async () => {
     const files = await generatedFiles(root, runHelm);
     for (const [path, text] of files) {
       expect(await readFile(join(root, path), 'utf8').catch(() => ''), path).toBe(text);
@@ -26,7 +26,7 @@ describe('what is made of the chart', () => {
     }
   });
 
-  test('deploy is the same as the chart, and a namespace for it', async () => {
+  test('in deploy/ equal the rendered chart plus a Namespace', async () => {
     const { stdout } = await promisify(execFile)(await findKubectl(), ['kustomize', 'deploy'], {
       cwd: root,
     });

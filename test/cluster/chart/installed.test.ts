@@ -17,7 +17,7 @@ import {
 const RELEASE = 'app.kubernetes.io/instance=leasehold';
 /** A lock server in the guarded namespace. */
 const ORDERS = ['--set', 'lockServers[0].name=orders,lockServers[0].namespace=billing'];
-/** Whoever gets a lock in these tests does not get it by the ttl. */
+/** Long enough that no lock in these tests is freed by an expired TTL. */
 const TTL = '600s';
 
 interface Pod {
@@ -25,7 +25,7 @@ interface Pod {
   readonly spec: { readonly containers: readonly { readonly args: readonly string[] }[] };
 }
 
-/** What stays after an uninstall. */
+/** The objects that remain after an uninstall. */
 const KEPT = [
   'ClusterRole /leasehold-application',
   'ClusterRole /leasehold-repair',
@@ -53,11 +53,11 @@ beforeAll(async () => {
 describe('the API server', () => {
   test.each([
     ['the defaults', []],
-    ['everything', EVERYTHING],
-    ['what it is free to pass on', FREE],
+    ['all features enabled', EVERYTHING],
+    ['pass-through values', FREE],
     ['lock servers', LOCK_SERVERS],
-  ])('takes %s', async (_, options) => {
-    // The Pod of `helm test` needs a ServiceAccount which is there.
+  ])('accepts the chart rendered with %s', async (_, options) => {
+    // Skip the Pod of `helm test`, which needs an existing ServiceAccount.
     const manifests = (await render(...options)).filter(({ kind }) => kind !== 'Pod');
     expect(await site.dryRun(manifests)).toHaveLength(manifests.length);
   });
@@ -66,7 +66,7 @@ describe('the API server', () => {
     ['Deployment', 'leasehold-operator'],
     ['Deployment', 'leasehold-server-orders'],
     ['Pod', 'leasehold-test'],
-  ])('takes the %s %s under pod security "restricted"', async (kind, name) => {
+  ])('accepts the %s %s under the Pod Security Standard "restricted"', async (kind, name) => {
     const { metadata, spec: given } = podOf(find(await render(...LOCK_SERVERS), kind, name));
     const spec = { ...given, serviceAccountName: 'default', priorityClassName: undefined };
     await site.cluster.request('POST', '/api/v1/namespaces/restricted/serviceaccounts', {
@@ -93,7 +93,7 @@ describe('a release', () => {
     await bind('shopkeeper', 'shop', 'leasehold-application');
   });
 
-  test('lets the operator do what it does', async () => {
+  test('grants the operator the permissions to lead and become ready', async () => {
     const installed = find(await render(...EVERYTHING), 'Deployment', 'leasehold-operator');
     const [container] = podOf(installed).spec.containers;
     const args = container?.args.map((word) => (word.startsWith('--port=') ? '--port=0' : word));
@@ -102,9 +102,9 @@ describe('a release', () => {
     const [, port = ''] = await operator.printed(/"event":"started","port":(\d+)/);
     url = `http://127.0.0.1:${port}`;
     await eventually('the lead', async () => (await metrics()).includes('operator_leader 1'));
-    // Who leads has yet to see everything.
+    // A new leader is not ready until its caches have synced.
     await eventually('readiness', async () => (await fetch(`${url}/readyz`)).status === 200);
-    // The one that Helm made.
+    // The operator must use the Lease that Helm created.
     expect((await election()).metadata.labels).toMatchObject({
       'app.kubernetes.io/managed-by': 'Helm',
     });
@@ -120,7 +120,7 @@ describe('a release', () => {
     expect(elsewhere.code).toBe(77);
   });
 
-  test('gives renewals a place of their own in the queues of the API server', async () => {
+  test('assigns requests for a single Lease, such as renewals, to its own FlowSchema', async () => {
     const token = await site.cluster.podToken('billing', 'worker', 'worker-0');
     const classify = async (path: string): Promise<unknown> => {
       const { headers } = await site.cluster.request('GET', path, undefined, { token });
@@ -130,14 +130,14 @@ describe('a release', () => {
       'GET',
       '/apis/flowcontrol.apiserver.k8s.io/v1/flowschemas/leasehold',
     );
-    // The server takes a new one into account a moment after it was created.
+    // A new FlowSchema takes effect shortly after it is created.
     await eventually('the FlowSchema', async () => {
       return (await classify(leasePath('billing', 'invoices'))) === metadata.uid;
     });
     expect(await classify(leasePath('billing'))).not.toBe(metadata.uid);
   });
 
-  test('the operator settles the lock of an ended container in a guarded namespace', async () => {
+  test('lets the operator free the lock of a terminated container in a guarded namespace', async () => {
     const kubeconfig = await site.podKubeconfig('billing', 'worker', 'dying');
     const dying = exec(kubeconfig, 'billing', 'accounts', 'echo held; exec sleep 600');
     await dying.printed(/held/);
@@ -149,20 +149,21 @@ describe('a release', () => {
       ),
     );
     process.kill(dying.pid, 'SIGSTOP');
-    // The second in which the session began is unclear.
+    // Timestamps have a resolution of one second, so a termination in the second of the session's creation would be
+    // ambiguous.
     const { creationTimestamp } = (await lease('billing', 'accounts')).metadata;
     const began = Date.parse(creationTimestamp ?? '');
     await eventually('the next second', () => Date.now() >= began + 1_000);
     await reportEnd(site.cluster, 'billing', 'dying');
     await waiting.printed(/mine/);
     expect(await waiting.finished).toMatchObject({ code: 0 });
-    // Counted when the last of it was done, after the lock went.
+    // The metric is incremented at the end of the revocation, after the lock was freed.
     await operator.printed(/"event":"revoked"/);
     expect(await metrics()).toContain('leasehold_reclaims_total{proof="container-terminated"} 1');
     await dying.end('SIGKILL');
   });
 
-  test('lock servers serve in a guarded namespace, and hand their locks over', async () => {
+  test('lets lock servers start and shut down cleanly in a guarded namespace', async () => {
     const servers: Program[] = [];
     for (const name of ['server-0', 'server-1']) {
       const kubeconfig = await site.podKubeconfig('billing', 'leasehold-server-orders', name);
@@ -177,7 +178,7 @@ describe('a release', () => {
       servers.push(server);
     }
     for (const server of servers) {
-      // Nothing but where it serves.
+      // The only output is the line with the server's address.
       expect(await server.end()).toMatchObject({
         code: 0,
         errors: expect.stringMatching(/^leasehold: serves orders at .*\n$/) as string,
@@ -185,7 +186,7 @@ describe('a release', () => {
     }
   });
 
-  test('lets people look, and those on call mend', async () => {
+  test('lets viewers inspect locks, and only the repair role release them', async () => {
     const [viewer, repairer, shopkeeper] = await Promise.all(
       ['viewer', 'repairer', 'shopkeeper'].map((user) => site.userKubeconfig(user)),
     );
@@ -202,7 +203,7 @@ describe('a release', () => {
     expect((await holder.finished).code).not.toBe(0);
   });
 
-  test('helm test does what its Pod does', async () => {
+  test('lets the command of the `helm test` Pod succeed', async () => {
     const manifests = await render(...EVERYTHING);
     const [container] = podOf(find(manifests, 'Pod', 'leasehold-test')).spec.containers;
     const tester = await site.podKubeconfig('leasehold', 'leasehold-tester', 'tester');
@@ -212,14 +213,14 @@ describe('a release', () => {
     expect(done.output).toMatch(/^v\d+\./);
   });
 
-  test('refuses a second operator in its namespace', async () => {
+  test('rejects a second operator in its namespace', async () => {
     const second = ['install', 'second', chart, '-n', 'leasehold'];
     await expect(site.helm(...second)).rejects.toThrow(
       'Lease leasehold-operator belongs to release leasehold in namespace leasehold: a namespace has one operator',
     );
   });
 
-  test('an upgrade leaves locks, and who leads, as they are', async () => {
+  test('keeps held locks and the current leader during an upgrade', async () => {
     const worker = await site.podKubeconfig('billing', 'worker', 'upgraded');
     const holder = exec(worker, 'billing', 'kept', 'echo held; exec cat');
     await holder.printed(/held/);
@@ -237,11 +238,11 @@ describe('a release', () => {
     expect(await holder.finished).toMatchObject({ code: 0 });
   });
 
-  test('was refused nothing', async () => {
+  test('never had an operator request rejected with 401 or 403', async () => {
     expect(await metrics()).not.toMatch(/leasehold_api_requests_total\{[^}]*code="40[13]"/);
   });
 
-  test('an upgrade with a namespace that does not exist changes nothing, and names it', async () => {
+  test('rejects an upgrade that refers to a missing namespace, names the namespace and changes nothing', async () => {
     const upgrade = ['upgrade', 'leasehold', chart, '-n', 'leasehold', ...EVERYTHING, ...ORDERS];
     for (const [value, name] of [
       [
@@ -260,14 +261,14 @@ describe('a release', () => {
     expect(history).not.toContain('"failed"');
   });
 
-  test('the guard belongs to one release', async () => {
+  test('rejects a second release that also enables the guard', async () => {
     const second = ['install', 'second', chart, '-n', 'shop', '--set', 'guard.enabled=true'];
     await expect(site.helm(...second)).rejects.toThrow('so set guard.enabled=false here');
   });
 
-  test('an uninstall leaves what applications need, and nothing else', async () => {
+  test('leaves only the roles and bindings of applications after an uninstall', async () => {
     expect((await site.list(RELEASE)).length).toBeGreaterThan(20);
-    // While a replica still runs.
+    // Uninstall while an operator replica is still running.
     await site.helm('uninstall', 'leasehold', '-n', 'leasehold');
     await operator.end();
     expect(await site.list(RELEASE)).toEqual(KEPT);
@@ -285,7 +286,7 @@ describe('a release', () => {
     return Program.start(words, { KUBECONFIG: kubeconfig });
   }
 
-  /** A holder, or a waiter. */
+  /** Starts `leasehold exec`, which holds the lock or waits for it. */
   function exec(kubeconfig: string, where: string, lock: string, script: string): Program {
     const command = ['--', 'sh', '-c', script];
     return start(kubeconfig, 'exec', lock, '-n', where, '--ttl', TTL, ...command);
@@ -301,7 +302,7 @@ describe('a release', () => {
 });
 
 describe('releases of the same name in several namespaces', () => {
-  test('use what an uninstalled one has left, and take nothing from each other', async () => {
+  test("reuse the roles that an uninstalled release left, and do not delete each other's objects", async () => {
     const install = ['install', 'leasehold', chart, '--set', BILLING, '-n'];
     await site.helm(...install, 'locks');
     await site.helm(...install, 'shop');
@@ -315,7 +316,7 @@ describe('releases of the same name in several namespaces', () => {
     expect(await site.list(RELEASE)).toEqual(KEPT);
   });
 
-  test('say what to do where they need another role than that which is there', async () => {
+  test('print a working fix if a role binding that they must change belongs to another release', async () => {
     const other = BILLING.replace('cron', 'other');
     const install = ['install', 'leasehold', chart, '-n', 'locks', '--set', other];
     const refusal = await site.helm(...install).catch(String);
@@ -329,9 +330,9 @@ describe('releases of the same name in several namespaces', () => {
     await site.kubectl('annotate', ...words.with(-1, 'meta.helm.sh/release-namespace=leasehold'));
   });
 
-  test('are rid of everything by a value', async () => {
+  test('leave nothing behind with rbac.keep=false', async () => {
     const release = ['leasehold', chart, '-n', 'leasehold', '--set', BILLING];
-    // The owner of what was kept takes it back.
+    // Reinstalling the owning release adopts the objects that were kept.
     await site.helm('install', ...release);
     await site.helm('upgrade', ...release, '--set', 'rbac.keep=false');
     await site.helm('uninstall', 'leasehold', '-n', 'leasehold');
@@ -339,7 +340,7 @@ describe('releases of the same name in several namespaces', () => {
   });
 });
 
-test('names of digits alone are names, and an upgrade leaves replicas to an autoscaler', async () => {
+test("all-digit names are accepted, and an upgrade with replicas=null keeps an autoscaler's replica count", async () => {
   await site.cluster.createNamespace('4444412');
   const release = ['2024', chart, '-n', '4444412', '--set-string', 'lockServers[0].name=1'];
   await site.helm('install', ...release);
@@ -348,21 +349,21 @@ test('names of digits alone are names, and an upgrade leaves replicas to an auto
   await site.helm('upgrade', ...release, '--set', 'lockServers[0].replicas=null');
   expect(await site.kubectl('get', ...server, '-o', 'jsonpath={.spec.replicas}')).toBe('7');
   await site.helm('uninstall', '2024', '-n', '4444412');
-  // As docs/install.md says.
+  // The cleanup command from docs/install.md.
   const label = 'app.kubernetes.io/instance=2024';
   await site.kubectl('delete', 'clusterrole,rolebinding', '-A', '-l', label);
   expect(await site.list(label)).toEqual([]);
 });
 
-test('a namespace in which the chart creates nothing may come later', async () => {
+test('a namespace in which the chart creates nothing need not exist at install time', async () => {
   const values = 'rbac.create=false,operator.namespaces={later}';
   const install = ['install', 'later', chart, '-n', 'restricted', '--dry-run=server'];
   expect(await site.helm(...install, '--set', values)).toContain('--namespace=later');
 });
 
-test('whoever is admin of a namespace can install the operator for it', async () => {
+test('a namespace admin can install the operator for that namespace', async () => {
   await site.cluster.createNamespace('own');
-  // What the ClusterRole `admin` is made of, by a controller that does not run here.
+  // Bind the components of the ClusterRole `admin`, because the aggregation controller does not run here.
   for (const part of ['admin', 'edit', 'view']) {
     await bind('owner', 'own', `system:aggregate-to-${part}`);
   }
@@ -390,7 +391,7 @@ test('the operator creates the Lease of its election if the chart does not', asy
   await site.helm('uninstall', 'leasehold', '-n', 'argo');
 });
 
-test('kubectl installs the same without Helm, and removes it', async () => {
+test('kubectl installs and removes deploy/ without Helm', async () => {
   const applied = await site.kubectl('apply', '-k', 'deploy');
   expect(applied).toContain('deployment.apps/leasehold-operator created');
   expect(applied).toContain('clusterrole.rbac.authorization.k8s.io/leasehold-application created');
@@ -399,7 +400,7 @@ test('kubectl installs the same without Helm, and removes it', async () => {
   expect(await site.list(RELEASE)).toEqual([]);
 });
 
-/** A Pod, or the one that a Deployment makes. */
+/** Returns the Pod, or the Pod template of a Deployment. */
 function podOf(manifest: Manifest): Pod {
   if (manifest.kind === 'Pod') return manifest as unknown as Pod;
   return (manifest.spec as { readonly template: Pod }).template;
@@ -409,7 +410,7 @@ async function lease(namespace: string, name: string): Promise<Lease> {
   return site.cluster.expect<Lease>('GET', leasePath(namespace, name));
 }
 
-/** As a person does it: the ClusterRole of the chart, in one namespace. */
+/** Binds a ClusterRole to a user in one namespace, as an administrator would. */
 async function bind(user: string, namespace: string, role: string): Promise<void> {
   const words = ['rolebinding', `${user}.${role}`, `--clusterrole=${role}`, `--user=${user}`];
   await site.kubectl('create', ...words, '-n', namespace);

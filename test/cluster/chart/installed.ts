@@ -10,19 +10,18 @@ import { startCluster, type Cluster } from '../../../harness/cluster/server.ts';
 import { root, runHelm } from '../../../harness/helm/helm.ts';
 import type { Manifest } from '../../../harness/helm/manifests.ts';
 
-/** What the Prometheus Operator would bring along: any fields are good. */
+/** The CRDs of the Prometheus Operator. The tests install stubs that accept any fields. */
 const FOREIGN_KINDS = ['ServiceMonitor', 'PodMonitor', 'PrometheusRule'];
 const FOREIGN_GROUP = 'monitoring.coreos.com';
 
 /**
- * An API server of its own, as a chart installs what concerns the whole cluster. No controllers and no
- * kubelet: what is installed stays as it was written, and what runs in Pods is run by the tests, with the
- * tokens of those Pods.
+ * A dedicated API server, because the chart installs cluster-scoped objects. It has no controllers and no kubelet, so
+ * installed objects stay as they were written. The tests run the Pods' programs themselves, with the Pods' tokens.
  */
 export class Site implements AsyncDisposable {
   readonly cluster: Cluster;
   readonly #directory: string;
-  /** Of all that can be listed. */
+  /** All resource types that can be listed, separated by commas. */
   #kinds = '';
 
   private constructor(cluster: Cluster, directory: string) {
@@ -39,7 +38,7 @@ export class Site implements AsyncDisposable {
     return site;
   }
 
-  /** Helm, with nothing of the user's own. */
+  /** Runs Helm, isolated from the user's configuration. */
   helm(...words: readonly string[]): Promise<string> {
     return runHelm(words, {
       KUBECONFIG: this.cluster.kubeconfigPath,
@@ -49,12 +48,12 @@ export class Site implements AsyncDisposable {
     });
   }
 
-  /** The real kubectl, as admin. */
+  /** Runs the real kubectl as admin. */
   kubectl(...words: readonly string[]): Promise<string> {
     return this.#kubectl(words);
   }
 
-  /** @param input - what it reads as the file `-` */
+  /** @param input - the standard input, which kubectl reads as the file `-` */
   async #kubectl(words: readonly string[], input = ''): Promise<string> {
     const env = { ...process.env, KUBECONFIG: this.cluster.kubeconfigPath };
     const running = promisify(execFile)(await findKubectl(), words, { cwd: root, env });
@@ -63,9 +62,9 @@ export class Site implements AsyncDisposable {
   }
 
   /**
-   * Has the server check objects as if they were applied, and resolves with their names.
+   * Applies the objects as a server-side dry run, and returns their names.
    *
-   * @throws Error with its complaints, also of fields that it does not know
+   * @throws Error with the server's validation errors, including unknown fields
    */
   async dryRun(manifests: readonly Manifest[]): Promise<string[]> {
     const how = ['--server-side', '--force-conflicts', '--dry-run=server', '--validate=strict'];
@@ -74,7 +73,7 @@ export class Site implements AsyncDisposable {
     return lines(await this.#kubectl(words, JSON.stringify(list)));
   }
 
-  /** Everything that the server keeps and that satisfies, as `kind namespace/name`. */
+  /** Lists all objects that match a label selector, as `kind namespace/name`. */
   async list(selector: string): Promise<string[]> {
     const line = '{.kind} {.metadata.namespace}/{.metadata.name}{"\\n"}';
     const format = `jsonpath={range .items[*]}${line}{end}`;
@@ -82,12 +81,12 @@ export class Site implements AsyncDisposable {
     return lines(await this.kubectl(...words)).sort();
   }
 
-  /** A kubeconfig of a Pod that nobody runs, with the service account's token as the kubelet mounts it. */
+  /** Creates a Pod object and returns a kubeconfig with its service account token, as the kubelet would mount it. */
   async podKubeconfig(namespace: string, serviceAccount: string, name: string): Promise<string> {
     return (await podOf(this.cluster, namespace, name, serviceAccount)).kubeconfig;
   }
 
-  /** A kubeconfig of a person. */
+  /** Returns a kubeconfig with a client certificate for a human user. */
   async userKubeconfig(user: string): Promise<string> {
     return kubeconfigFile(this.cluster, user, await this.cluster.clientCertificate(user));
   }
@@ -126,7 +125,7 @@ function lines(text: string): string[] {
   return text.split('\n').filter((line) => line !== '');
 }
 
-/** Runs the program to its end. */
+/** Runs the CLI and waits for it to exit. */
 export function leasehold(kubeconfig: string, ...words: readonly string[]): Promise<Finished> {
   return Program.start(words, { KUBECONFIG: kubeconfig }).finished;
 }

@@ -16,14 +16,14 @@ async function start(): Promise<Scene> {
   return { world, servers };
 }
 
-/** An application that has a lock asks for it so many times more. */
+/** An application acquires a lock and then requests it `times` more times. */
 async function ask({ world: { cluster } }: Scene, times: number): Promise<void> {
   const lock = cluster.process('app').leasehold.server('orders').lock('order-17');
   await cluster.settled(lock.acquire());
   for (let time = 0; time < times; time += 1) lock.acquire().catch(() => undefined);
 }
 
-/** Cuts an application that holds a lock off for so many seconds. */
+/** Disconnects an application that holds a lock for the given number of seconds. */
 async function cutOff(scene: Scene, seconds: number): Promise<void> {
   const { cluster } = scene.world;
   const app = cluster.process('cut');
@@ -66,7 +66,8 @@ tryAlerts('operator.enabled=false,lockServers[0].name=orders', 'shop', start, {
     summary: 'of 16 parts of lock server orders in shop have no owner',
   },
   LeaseholdServerRecovering: {
-    // Clients of this one count for five minutes, and one with locks in all parts goes with it.
+    // This server's long TTL makes recovery take minutes. It fails together with a client that holds locks in all
+    // partitions.
     trouble: async ({ world }) => {
       const slow = world.server('server-c', '120s');
       await world.advance(2);
@@ -114,7 +115,7 @@ tryAlerts('operator.enabled=false,lockServers[0].name=orders', 'shop', start, {
   },
 });
 
-test('every panel of the dashboard shows something', async () => {
+test('every panel of the lock server dashboard returns data', async () => {
   const scene = await start();
   await ask(scene, 1);
   await scene.world.advance(3);

@@ -2,14 +2,14 @@ import { ServerMetrics } from '../../../src/cli/lock-server/metrics.ts';
 import { TestCluster, type TestProcess } from '../../../src/testing/index.ts';
 import type { Scrape } from './prometheus.ts';
 
-/** The default of the chart. */
+/** The chart's default scrape interval. */
 const SCRAPE_EVERY_MS = 30_000;
 const EPOCH = Date.UTC(2026, 0, 1);
 
 /** A lock server in a Pod that Prometheus scrapes. */
 export interface MonitoredServer {
   readonly process: TestProcess;
-  /** The part of the time in which it computes. */
+  /** The fraction of the time in which the server is busy. */
   load: number;
   crash(): void;
 }

@@ -7,10 +7,10 @@ import { wallOf, type Host } from '../../../src/testing/virtual/host.ts';
 import { OperatorWorld } from '../../standalone/unit/operator-world.ts';
 import type { Scrape } from './prometheus.ts';
 
-/** The default of the chart. */
+/** The chart's default scrape interval. */
 const SCRAPE_EVERY_MS = 30_000;
 
-/** A replica of the operator: the parts of `src/operator/run-operator.ts` that have to do with metrics. */
+/** A replica of the operator, reduced to the parts of `src/operator/run-operator.ts` that affect metrics. */
 export interface Replica {
   readonly pod: string;
   readonly host: Host;
@@ -18,7 +18,7 @@ export interface Replica {
   readonly metrics: Metrics;
   /** Resigns and exits. */
   readonly stop: () => void;
-  /** The status with which the API server refuses a request, if it does. */
+  /** Returns the HTTP status with which to reject a request, or undefined to let it through. */
   refuse?: (verb: string) => number | undefined;
 }
 
@@ -60,7 +60,7 @@ export class MonitoredWorld extends OperatorWorld {
     const operator = new Operator({
       requests,
       clock: host,
-      // Every pause is as long as it can be, as alerts have to wait for the next try.
+      // Always use the maximum backoff, the worst case for alerts that depend on the next retry.
       random: () => 0.999,
       report: (report) => metrics.report(report),
       namespaces: undefined,
@@ -101,7 +101,7 @@ export class MonitoredWorld extends OperatorWorld {
   }
 }
 
-/** Counts requests as the operator does, and refuses those that the test wants refused. */
+/** Counts requests as the operator does, and injects the rejections that the test has configured. */
 function count(replica: Pick<Replica, 'requests' | 'metrics' | 'refuse'>): void {
   const { requests, metrics } = replica;
   const send = requests.request.bind(requests);

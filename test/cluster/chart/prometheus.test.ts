@@ -6,7 +6,7 @@ import { allFirings, expectSeries, firings, tryAlerts } from './alerts.ts';
 import { MonitoredWorld, type Replica } from './monitored.ts';
 
 const MINUTE_MS = 60_000;
-/** The first scrapes of an operator that has just started. */
+/** Time for the first scrapes of an operator that has just started. */
 const START_MS = 90_000;
 /** The longest time between two sweeps of the operator. */
 const SWEEP_MS = 330_000;
@@ -29,7 +29,7 @@ async function start(): Promise<Scene> {
 
 type Happening = (scene: Scene) => unknown;
 
-/** Something that is over after so many minutes. */
+/** A condition that begins, lasts for `minutes`, and then ends. */
 function briefly(
   minutes: number,
   begin: Happening,
@@ -59,7 +59,7 @@ function stopAll({ leader, standby }: Scene): void {
   standby.stop();
 }
 
-/** Processes with a lock each. */
+/** Starts processes that each hold one lock. */
 async function holders({ world }: Scene, count: number, app = 'app'): Promise<TestPod[]> {
   const pods: TestPod[] = [];
   for (let number = 0; number < count; number += 1) {
@@ -78,14 +78,14 @@ async function killed(scene: Scene, count: number, app?: string): Promise<void> 
   }
 }
 
-/** Somebody waits for a lock for so many minutes, and gets it. */
+/** A process waits `count` minutes for a lock and then acquires it. */
 async function wait({ world }: Scene, count: number): Promise<void> {
   const { holder, next } = await world.holderAndWaiter(count * MINUTE_MS);
   await world.time.settled(holder.leasehold.close());
   await world.time.settled(next);
 }
 
-/** A holder dies, and its kubelet reports that so much later. */
+/** A holder dies, and its kubelet reports the termination `seconds` later. */
 async function reportedLate({ world }: Scene, seconds: number): Promise<void> {
   const { holder, next } = await world.holderAndWaiter();
   world.crash(holder);
@@ -95,7 +95,7 @@ async function reportedLate({ world }: Scene, seconds: number): Promise<void> {
   await world.time.settled(next);
 }
 
-/** A process that runs a job each minute, from its second tick on. */
+/** Starts a process that runs a job every minute, and advances past the second tick. */
 async function hire({ world }: Scene, work: () => unknown): Promise<TestPod> {
   const worker = world.process('worker', '');
   void worker.leasehold.job('report', { every: '1m', atMost: '30s' }).run(work);
@@ -180,7 +180,7 @@ tryAlerts('operator.enabled=true', 'leasehold', start, {
       standby.host.cut = true;
     },
     within: 16,
-    // Nothing happens, so the watches are silent.
+    // An idle cluster: the watches are healthy but receive no events.
     harmless: () => undefined,
     labels: {
       ...OF_OPERATOR,
@@ -248,7 +248,8 @@ tryAlerts('operator.enabled=true', 'leasehold', start, {
       for (const pod of await holders(scene, 1)) scene.world.crash(pod);
     },
     within: 27,
-    // The process has no Pod. As it has been silent for less than 2 ttl at the first sweep, the third one revokes it.
+    // The process has no Pod. At the first sweep it has been silent for less than two TTLs, so the third sweep revokes
+    // it.
     harmless: async (scene) => {
       const { world } = scene;
       const alone = world.process('alone', '');
@@ -260,7 +261,7 @@ tryAlerts('operator.enabled=true', 'leasehold', start, {
     summary: 'Processes that do not renew their sessions, though their Pods are still there: 1',
   },
   LeaseholdHoldersDie: {
-    // Meanwhile the leader restarts in its Pod, so its counters begin again, and the other replica leads.
+    // In between, the leader restarts in its Pod, which resets its counters, and the other replica takes over.
     trouble: async (scene) => {
       await killed(scene, 11);
       await scene.world.advance(1);
@@ -285,12 +286,12 @@ tryAlerts('operator.enabled=true', 'leasehold', start, {
   },
 });
 
-describe('a job that', () => {
+describe('LeaseholdJobTrouble', () => {
   const troubles = async (scene: Scene): Promise<unknown[]> => {
     const found = await firings(scene.world, 'LeaseholdJobTrouble');
     return found.map(({ labels }) => labels.trouble);
   };
-  test('fails each time is told of, and one that fails now and then is not', async () => {
+  test('fires for a job that always fails, but not for one that sometimes succeeds', async () => {
     const [always, sometimes] = [await start(), await start()];
     await hire(always, fail);
     let runs = 0;
@@ -301,7 +302,7 @@ describe('a job that', () => {
     expect(await troubles(sometimes)).toEqual([]);
   });
 
-  test('has skipped its ticks for two days, as it is paused, is told of', async () => {
+  test('fires for a job that has been paused for two days', async () => {
     const scene = await start();
     const twoDaysMs = 2 * 24 * 60 * MINUTE_MS;
     const since = new Date(wallOf(scene.world.time) - twoDaysMs + 10 * MINUTE_MS).toISOString();
@@ -320,7 +321,7 @@ describe('a job that', () => {
   });
 });
 
-test('the last count of a former leader does not matter, also where Prometheus adds no label pod', async () => {
+test('a stale gauge of a former leader fires no alert, even if Prometheus adds no `pod` label', async () => {
   const scene = await start();
   const { world, leader } = scene;
   const [pod] = await holders(scene, 1);
@@ -345,7 +346,7 @@ test('the last count of a former leader does not matter, also where Prometheus a
 });
 
 describe('the dashboard', () => {
-  test('shows something in every panel', async () => {
+  test('returns data for every panel', async () => {
     const scene = await start();
     await killed(scene, 1);
     await reportedLate(scene, 1);
@@ -356,7 +357,7 @@ describe('the dashboard', () => {
     await expectSeries('dashboard.json', scene.world);
   });
 
-  test('shows numbers where there is no lock', async () => {
+  test('shows numbers even if no lock exists', async () => {
     const { world } = await start();
     await expectSeries('dashboard.json', world, ({ type }) => type === 'stat');
   });

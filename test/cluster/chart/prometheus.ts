@@ -8,17 +8,17 @@ import { buildOnce } from '../../../harness/cluster/go-build.ts';
 
 const module = join(import.meta.dirname, 'prometheus');
 
-/** What Prometheus reads of a target at one moment. */
+/** One scrape of one target. */
 export interface Scrape {
   /** Milliseconds since 1970. */
   readonly at: number;
   /** The labels that Prometheus adds. */
   readonly target: Readonly<Record<string, string>>;
-  /** Empty if the target does not answer. */
+  /** The scraped metrics. Empty if the target is down. */
   readonly text: string;
 }
 
-/** The time in which an alert fired. */
+/** An interval in which an alert fired. */
 export interface Firing {
   readonly name: string;
   readonly labels: Readonly<Record<string, string>>;
@@ -31,7 +31,7 @@ interface Evaluation {
   /** A rule file. */
   readonly rules: object;
   readonly queries: readonly string[];
-  /** In the order of time. */
+  /** In chronological order. */
   readonly scrapes: readonly Scrape[];
   readonly honorLabels: boolean;
 }
@@ -42,7 +42,7 @@ interface Evaluated {
   readonly queries: readonly (readonly Readonly<Record<string, string>>[])[];
 }
 
-/** Finds the program in the cache, else builds it with Go: once per content. */
+/** Returns the path of the cached evaluator. Builds it with Go if its sources have changed. */
 export async function findPrometheus(): Promise<string> {
   const hash = createHash('sha256');
   for (const file of ['main.go', 'go.mod', 'go.sum'])
@@ -58,7 +58,7 @@ export async function findPrometheus(): Promise<string> {
 /**
  * Evaluates rules and queries from the first to the last scrape, as Prometheus does.
  *
- * @throws Error with what is wrong with a rule or a query
+ * @throws Error if a rule or a query is invalid
  */
 export async function evaluate(evaluation: Evaluation): Promise<Evaluated> {
   const program = await findPrometheus();

@@ -15,10 +15,10 @@ import {
 
 useTools();
 
-describe('what is rendered', () => {
-  // That of the defaults is in `deploy`.
+describe('the rendered chart', () => {
+  // The output for the default values is checked in as `deploy`.
   test.each(['everything', 'free', 'lock-servers'])(
-    'has the values of %s.yaml where they belong',
+    'puts the values of %s.yaml into the expected fields',
     async (name) => {
       const manifests = await render('-f', `test/cluster/chart/${name}.yaml`);
       const text = await readFile(join(root, `test/cluster/chart/expected/${name}.yaml`), 'utf8');
@@ -29,13 +29,13 @@ describe('what is rendered', () => {
     },
   );
 
-  test('alerts point to the runbook that the values name', async () => {
+  test('links alerts to the runbook URL from the values', async () => {
     const { spec } = find(await render(...EVERYTHING), 'PrometheusRule', 'leasehold-operator');
     const runbook = 'https://docs.example.com/leasehold/alerts#leaseholdoperatorabsent';
     expect(JSON.stringify(spec)).toContain(runbook);
   });
 
-  test('has the labels that all charts have, and the namespace of the release', async () => {
+  test('has the standard app.kubernetes.io labels on every object except the Lease', async () => {
     for (const { kind, metadata } of await render(...EVERYTHING, ...LOCK_SERVERS)) {
       if (kind === 'Lease') continue;
       expect({ kind, ...metadata.labels }).toMatchObject({
@@ -48,7 +48,7 @@ describe('what is rendered', () => {
     }
   });
 
-  test("the election's Lease has labels that no upgrade changes: the guard refuses edits of a held one", async () => {
+  test('gives the election Lease only labels that no upgrade changes, because the guard rejects edits of a held Lease', async () => {
     const { metadata } = find(await render(...EVERYTHING), 'Lease', 'leasehold-operator');
     expect(metadata.labels).toEqual({
       'app.kubernetes.io/name': 'leasehold',
@@ -57,27 +57,27 @@ describe('what is rendered', () => {
     });
   });
 
-  test('the Lease can be left out, for Argo CD', async () => {
+  test('omits the Lease with operator.createLease=false, for Argo CD', async () => {
     const manifests = await render('--set', 'operator.createLease=false');
     expect(manifests.map(({ kind }) => kind)).not.toContain('Lease');
   });
 
-  test('roles and bindings can be left to others', async () => {
+  test('omits roles and bindings with rbac.create=false', async () => {
     const manifests = await render('--set', 'rbac.create=false');
     const kinds = manifests.map(({ kind }) => kind);
     expect(kinds.filter((kind) => /Role|Binding/.test(kind))).toEqual([]);
     expect(kinds).toContain('ServiceAccount');
-    // It has no role to bind.
+    // The test Pod is omitted too, because it would have no permissions.
     expect(kinds).not.toContain('Pod');
   });
 
-  test('a release of another name brings it along', async () => {
+  test('prefixes object names with a custom release name', async () => {
     const names = (await template('blue', chart, ['-n', 'x'])).map((each) => each.metadata.name);
     expect(names).toContain('blue-leasehold-application');
     expect(names).toContain('blue-leasehold-operator');
   });
 
-  test('releases of one name in two namespaces share roles that stay, and nothing else', async () => {
+  test('shares only the retained ClusterRoles between releases of the same name in two namespaces', async () => {
     const values = ['--set', 'flowControl.enabled=true,metrics.serviceMonitor.enabled=true'];
     const more = ['--set', 'metrics.serviceMonitor.namespace=monitoring'];
     const [one = [], two = []] = await Promise.all(
@@ -97,14 +97,14 @@ describe('what is rendered', () => {
     }
   });
 
-  test('the dashboard is the file', async () => {
+  test('puts files/dashboard.json into the dashboard ConfigMap unchanged', async () => {
     const manifests = await render(...EVERYTHING);
     const { data } = find(manifests, 'ConfigMap', 'leasehold-dashboard');
     const file = await readFile(join(root, chart, 'files/dashboard.json'), 'utf8');
     expect(data?.['leasehold.json']?.trim()).toBe(file.trim());
   });
 
-  test('with namespaces alone there is nothing of the whole cluster', async () => {
+  test('has no cluster-scoped objects if the operator is limited to namespaces', async () => {
     const manifests = await render(
       '--set',
       'operator.namespaces={billing},rbac.roles=false,operator.priorityClass.create=false',
@@ -113,14 +113,14 @@ describe('what is rendered', () => {
     expect(unplaced).toEqual([]);
   });
 
-  test('without the operator there are roles only', async () => {
+  test('has only ClusterRoles if the operator is disabled', async () => {
     const kinds = new Set(
       (await render('--set', 'test=false,operator.enabled=false')).map(({ kind }) => kind),
     );
     expect([...kinds]).toEqual(['ClusterRole']);
   });
 
-  test('lock servers do not need the operator', async () => {
+  test('can have lock servers without the operator', async () => {
     const alone = ['--set', 'test=false,rbac.roles=false,operator.enabled=false'];
     const names = (await render(...LOCK_SERVERS, ...alone)).map(({ kind, metadata }) => {
       return `${kind} ${metadata.namespace ?? ''} ${metadata.name}`;
@@ -131,7 +131,7 @@ describe('what is rendered', () => {
     expect(names.filter((name) => !/-server|PrometheusRule|users$/.test(name))).toEqual([]);
   });
 
-  test('helm test --logs finds a Pod of the name of each hook, which stays', async () => {
+  test('has only a Pod as hook, which is retained so that `helm test --logs` works', async () => {
     const hooks = (await render()).filter(
       ({ metadata }) => metadata.annotations?.['helm.sh/hook'] !== undefined,
     );
@@ -144,7 +144,7 @@ describe('what is rendered', () => {
     });
   });
 
-  test('the version is that of the package', async () => {
+  test('has the same version as package.json', async () => {
     const { version } = JSON.parse(await readFile(join(root, 'package.json'), 'utf8')) as {
       version: string;
     };
@@ -158,14 +158,22 @@ describe('the guard of the chart', () => {
   const mutating = 'admissionregistration.k8s.io/v1/MutatingAdmissionPolicy';
   test.each([
     ['deploy/guard', ['guard'], []],
-    ['deploy/guard-1.36 where that works', ['guard', 'guard-1.36'], ['--api-versions', mutating]],
-    ['deploy/guard-1.36 on request', ['guard', 'guard-1.36'], ['--set', 'guard.mutating=true']],
     [
-      'deploy/guard where the other is not wanted',
+      'deploy/guard-1.36 if the cluster supports mutating policies',
+      ['guard', 'guard-1.36'],
+      ['--api-versions', mutating],
+    ],
+    [
+      'deploy/guard-1.36 with guard.mutating=true',
+      ['guard', 'guard-1.36'],
+      ['--set', 'guard.mutating=true'],
+    ],
+    [
+      'deploy/guard with guard.mutating=false',
       ['guard'],
       ['--set', 'guard.mutating=false', '--api-versions', mutating],
     ],
-  ])('is that of %s', async (_, directories, options) => {
+  ])('equals %s', async (_, directories, options) => {
     const applied = new Map<string, Manifest>();
     for (const manifest of manifestsOf(...directories.map((name) => `deploy/${name}/*.yaml`))) {
       applied.set(`${manifest.kind} ${manifest.metadata.name}`, manifest);
@@ -178,7 +186,7 @@ describe('the guard of the chart', () => {
     expect(rendered.length).toBeGreaterThan(8);
   });
 
-  test('is not there unless it is asked for', async () => {
+  test('is disabled by default', async () => {
     expect((await render()).map(({ kind }) => kind)).not.toContain('ValidatingAdmissionPolicy');
   });
 });

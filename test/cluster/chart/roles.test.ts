@@ -7,26 +7,32 @@ import { useTools } from './fixture.ts';
 import { render } from '../../../harness/helm/helm.ts';
 import { find } from '../../../harness/helm/manifests.ts';
 
-/** What it does without, if it has to: its proof is not believed by a guard, and Events are not counted. */
+/**
+ * Permissions that the operator can run without. Without them, a guard rejects its takeovers and repeated Events are
+ * not aggregated.
+ */
 const OPTIONAL = ['coordination.k8s.io leases settle', ' events patch'];
 
 useTools();
 
 describe('the roles of the operator', () => {
   test.each([
-    ['what it asks for at the start', false],
-    ['more where it labels the Pods of leaders', true],
-  ])('are %s, and what it does without if it has to', async (_, leaderLabel) => {
-    const manifests = await render('--set', `operator.leaderLabel=${String(leaderLabel)}`);
-    const asked = await permissionsAsked(undefined, leaderLabel);
-    const { rules } = find(manifests, 'ClusterRole', 'leasehold-operator');
-    expect(permissionsOf(rules)).toEqual([...asked(''), ...OPTIONAL].sort());
-    const own = find(manifests, 'Role', 'leasehold-operator-election');
-    expect(own.metadata.namespace).toBe('leasehold');
-    expect(permissionsOf(own.rules)).toEqual(asked('leasehold'));
-  });
+    ['without leaderLabel', false],
+    ['with leaderLabel', true],
+  ])(
+    'grant exactly the permissions checked at startup plus the optional ones, %s',
+    async (_, leaderLabel) => {
+      const manifests = await render('--set', `operator.leaderLabel=${String(leaderLabel)}`);
+      const asked = await permissionsAsked(undefined, leaderLabel);
+      const { rules } = find(manifests, 'ClusterRole', 'leasehold-operator');
+      expect(permissionsOf(rules)).toEqual([...asked(''), ...OPTIONAL].sort());
+      const own = find(manifests, 'Role', 'leasehold-operator-election');
+      expect(own.metadata.namespace).toBe('leasehold');
+      expect(permissionsOf(own.rules)).toEqual(asked('leasehold'));
+    },
+  );
 
-  test('are in its namespaces only, where it has some', async () => {
+  test('are limited to operator.namespaces if that is set', async () => {
     const manifests = await render('--set', 'operator.namespaces={billing,shop}');
     const roles = manifests.filter(
       ({ kind, metadata }) => kind === 'Role' && metadata.name === 'leasehold-operator',
@@ -42,7 +48,7 @@ describe('the roles of the operator', () => {
   });
 });
 
-/** What the operator has the API server review when it starts, by the namespace: '' for all. */
+/** Returns the permissions that the operator checks at startup, by namespace. '' means all namespaces. */
 async function permissionsAsked(
   namespaces: readonly string[] | undefined,
   leaderLabel = false,

@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { chart, root } from '../../../harness/helm/helm.ts';
 
-/** The name of labels and annotations. */
+/** The key that generated values use for labels and annotations. */
 export const NOTE = 'example.com/note';
 
 /** A part of the schema of the chart's values. */
@@ -12,10 +12,10 @@ export interface Schema {
   readonly enum?: readonly unknown[];
   readonly pattern?: string;
   readonly allOf?: readonly Schema[];
-  /** Of a schema whose `then` refuses everything, with advice. */
+  /** The actual schema, if `then` only rejects the value with a helpful message. */
   readonly else?: Schema;
   readonly definitions?: Readonly<Record<string, Schema>>;
-  /** False for what must not be there. */
+  /** `false` marks a forbidden property. */
   readonly properties?: Readonly<Record<string, Schema | false>>;
   readonly additionalProperties?: Schema | boolean;
   readonly items?: Schema;
@@ -23,7 +23,7 @@ export interface Schema {
   readonly [limit: string]: unknown;
 }
 
-/** A value that is no object and no list, and for which the schema has no fields. */
+/** A scalar value in the schema. */
 export interface Leaf {
   /** `text`, or the type that the schema names. */
   readonly type: string;
@@ -32,9 +32,9 @@ export interface Leaf {
 }
 
 /**
- * Values of the chart with everything that its schema names, so that a new value has its tests.
+ * Generates chart values for every field in the schema, so that a new value is tested automatically.
  *
- * @param give - the value of a leaf; undefined leaves it out
+ * @param give - returns the value of a leaf, or undefined to omit it
  */
 export async function valuesBySchema(give: (leaf: Leaf) => unknown): Promise<unknown> {
   const text = await readFile(join(root, chart, 'values.schema.json'), 'utf8');
@@ -63,7 +63,7 @@ export async function valuesBySchema(give: (leaf: Leaf) => unknown): Promise<unk
       const value = fill(additionalProperties, false);
       if (value !== undefined) found[NOTE] = value;
     }
-    // What Kubernetes defines has no fields here.
+    // The schema lists no fields for types that Kubernetes defines, so omit those objects.
     return Object.keys(found).length === 0 ? undefined : found;
   }
 

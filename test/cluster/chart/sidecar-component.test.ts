@@ -130,7 +130,7 @@ async function kubectl(words: readonly string[], input = ''): Promise<string> {
   return (await running).stdout;
 }
 
-/** Writes these files beside a link to leasehold, and builds the outermost Kustomization. */
+/** Writes the files next to a symlink to this repository, and builds the top-level Kustomization. */
 async function build(files: Readonly<Record<string, object>>): Promise<Manifest[]> {
   const root = await mkdtemp(directory('build-'));
   await symlink(ROOT, join(root, 'leasehold'));
@@ -238,7 +238,7 @@ test('two applications with opt-in can be built together', async () => {
   await expectAccepted(built);
 });
 
-test('opt-in leaves the user to the cluster, and lets the sidecar detect hostNetwork', async () => {
+test('opt-in sets no runAsUser, and lets the sidecar detect hostNetwork', async () => {
   const sidecar = sidecarIn(await buildWith(OPT_IN, [workload('Job', 'invoices', 'true')]));
   expect(sidecar?.securityContext).not.toHaveProperty('runAsUser');
   expect(sidecar?.env?.map(({ name }) => name)).toEqual(
@@ -246,7 +246,7 @@ test('opt-in leaves the user to the cluster, and lets the sidecar detect hostNet
   );
 });
 
-test('deploy/sidecar brings its Role, and suits root Pods and URLs without the UID', async () => {
+test('deploy/sidecar includes its Role, and supports root Pods and URLs without the Pod UID', async () => {
   const built = await buildWith(ALL, [workload('DaemonSet', 'invoices')]);
   expect(built.map(({ kind }) => kind)).toEqual(['Role', 'RoleBinding', 'DaemonSet']);
   const sidecar = sidecarIn(built);

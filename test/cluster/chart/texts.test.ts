@@ -4,23 +4,26 @@ import { useTools } from './fixture.ts';
 import { chart, runHelm } from '../../../harness/helm/helm.ts';
 import { valuesBySchema } from './schema.ts';
 
-/** Nothing else in the chart says this. It begins with a digit, as some names do, and the other one with a letter. */
+/**
+ * Placeholder names that occur nowhere else in the chart. One begins with a digit, as some tested names do, and one
+ * with a letter.
+ */
 const PLAIN = { digit: '7zq7', letter: 'zq7z' };
 
 useTools();
 
-/** What the chart renders as a release of this name, in a namespace of the same name. */
+/** Renders the chart with `name` as both the release name and the namespace. */
 function rendered(name: string, values: unknown): Promise<string> {
   const options = ['-f', '-', '--set', 'guard.enabled=false'];
   return runHelm(['template', name, chart, '-n', name, ...options], {}, JSON.stringify(values));
 }
 
-/** Everything on, and a text wherever there may be one: the name if it fits there, else the other one if that fits. */
+/** Values that enable everything and set every string: to `name` if the field has a pattern, otherwise to `other`. */
 function withTexts(name: string, other: string): Promise<unknown> {
   return valuesBySchema(({ type, pattern }) => {
     if (type === 'boolean') return true;
     if (type !== 'text') return undefined;
-    // What has no pattern takes any text.
+    // A field without a pattern accepts any string.
     return [pattern.source === '(?:)' ? other : name].find((text) => pattern.test(text));
   });
 }
@@ -35,8 +38,8 @@ describe.each([
   ['0777', '-1.50'],
   ['2024-01-31', '"'],
   ['true', "'"],
-])('the name %s, and the text %s elsewhere', (name, other) => {
-  test('are read as they were given, in every place', async () => {
+])('the name %s and the string %s, which YAML could misread,', (name, other) => {
+  test('are parsed as the same strings everywhere in the rendered chart', async () => {
     const plain = /^\d/.test(name) ? PLAIN.digit : PLAIN.letter;
     const text = await rendered(name, await withTexts(name, other));
     const expected = await rendered(plain, await withTexts(plain, 'anytext'));
@@ -48,7 +51,7 @@ describe.each([
   });
 });
 
-/** The same with other texts in its strings and keys. */
+/** Returns a deep copy with these substrings replaced in all strings and keys. */
 function replaced(value: unknown, texts: Readonly<Record<string, string>>): unknown {
   const replace = (text: string): string =>
     Object.entries(texts).reduce((now, [from, to]) => now.replaceAll(from, () => to), text);

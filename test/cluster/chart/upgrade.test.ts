@@ -21,7 +21,7 @@ beforeAll(async () => {
 });
 
 test.each(['ecec1ab3', '22013ae2'])(
-  'an upgrade from the chart of %s takes no permission from anybody, not for a moment',
+  'an upgrade from the chart of %s never removes a permission, even briefly',
   async (commit) => {
     const release = `leasehold-${commit}`;
     const [home, billing] = [`home-${commit}`, `billing-${commit}`];
@@ -30,7 +30,7 @@ test.each(['ecec1ab3', '22013ae2'])(
     const application = `rbac.applications[0].namespace=${billing},rbac.applications[0].serviceAccounts={worker}`;
     const install = ['install', release, await chartOf(commit), '-n', home, '--set', application];
     await site.helm(...install);
-    // As the manual of that version says.
+    // Bind the role by hand, as the documentation of that version instructs.
     const bind = ['create', 'rolebinding', 'cron', `--clusterrole=${release}-application`];
     await site.kubectl(...bind, `--serviceaccount=${billing}:cron`, '-n', billing);
 
@@ -63,7 +63,7 @@ test.each(['ecec1ab3', '22013ae2'])(
   },
 );
 
-/** Such as `ADDED NAME`, of objects of the release. */
+/** Extracts the watch events of the release's objects, such as `ADDED NAME`. */
 function eventsOf(output: string, release: string): string[] {
   const found = output.matchAll(/^(\w+) +(\S+)/gm);
   return [...found].flatMap(([, event = '', name = '']) =>
@@ -71,7 +71,7 @@ function eventsOf(output: string, release: string): string[] {
   );
 }
 
-/** The chart as it was, in a directory of its own. */
+/** Extracts the chart of a commit into its own directory. */
 async function chartOf(commit: string): Promise<string> {
   const archive = directory(`${commit}.tar`);
   await run('git', ['archive', `--prefix=${commit}/`, '--output', archive, commit, chart], {

@@ -8,11 +8,11 @@ import { NOTE, valuesBySchema } from './schema.ts';
 
 useTools();
 
-test('helm lint finds nothing', async () => {
+test('helm lint passes', async () => {
   expect(await runHelm(['lint', '--strict', chart, ...EVERYTHING])).toContain('0 chart(s) failed');
 });
 
-test('the values of three teams in docs/install.md bind each of them', async () => {
+test('the example values in docs/install.md create a RoleBinding for each of the three teams', async () => {
   const docs = await readFile(join(root, 'docs/install.md'), 'utf8');
   const [, values = ''] = /```yaml\n(# values\.yaml\n[^]*?)```/.exec(docs) ?? [];
   const bindings = (await renderFile(values)).filter(
@@ -21,9 +21,9 @@ test('the values of three teams in docs/install.md bind each of them', async () 
   expect(bindings.map(({ metadata }) => metadata.namespace)).toEqual(['billing', 'shop', 'search']);
 });
 
-describe('a value of another type', () => {
+describe('a value of an unexpected type', () => {
   test.each([4444412, true])(
-    'such as %s for a text is refused, with the way to write it',
+    'such as %s for a string is rejected with a hint to quote it',
     async (wrong) => {
       let count = 0;
       const values = await valuesBySchema(({ type }) => {
@@ -40,7 +40,7 @@ describe('a value of another type', () => {
     },
   );
 
-  test('null removes a default, wherever the chart can do without', async () => {
+  test('null removes the default of every optional value', async () => {
     const values = await valuesBySchema(({ type, isRequired }) => {
       if (type === 'boolean') return true;
       if (!isRequired) return null;
@@ -50,7 +50,7 @@ describe('a value of another type', () => {
     expect(manifests.length).toBeGreaterThan(20);
     const text = JSON.stringify(manifests);
     expect(text).not.toMatch(/<nil>|%!/);
-    // Of an environment variable: Kubernetes takes it for empty.
+    // Kubernetes treats the null value of an environment variable as empty.
     expect((text.match(/"\w+":null/g) ?? []).filter((each) => each !== '"value":null')).toEqual([]);
     const { spec } = find(manifests, 'Deployment', 'leasehold-server-plain');
     expect(spec).not.toHaveProperty('replicas');
@@ -63,12 +63,12 @@ describe('a value of another type', () => {
     'metrics.prometheusRule.runbook',
     'networkPolicy.egress.ports',
     'flowControl.concurrencyShares',
-  ])('null is refused for %s', async (value) => {
+  ])('null is rejected for the required value %s', async (value) => {
     const name = value.split('.').at(-1) ?? '';
     await expect(render('--set', `${value}=null`)).rejects.toThrow(`missing property '${name}'`);
   });
 
-  test('large numbers stay whole', async () => {
+  test('large integers are not rendered in exponent notation', async () => {
     const text = JSON.stringify(
       await renderFile(
         'operator: { stuckAfter: 3000000, podSecurityContext: { runAsUser: 1000680000 } }',
@@ -79,7 +79,7 @@ describe('a value of another type', () => {
   });
 });
 
-/** Null in place of objects and lists of nothing else, except for labels and annotations. */
+/** Replaces objects and lists that contain only nulls with null, except for labels and annotations. */
 function withoutEmpty(value: unknown): unknown {
   if (typeof value !== 'object' || value === null || NOTE in value) return value;
   const entries = Object.entries(value).map(([name, item]) => [name, withoutEmpty(item)] as const);
@@ -111,11 +111,11 @@ describe('the schema', () => {
     ['operator.extraEnv[0].name=NODE_OPTIONS', '/operator/extraEnv/0/name'],
     ['lockServers[0].name=Orders', '/lockServers/0/name'],
     ['lockServers[0].name=orders,lockServers[0].ttl=500ms', '/lockServers/0/ttl'],
-  ])('refuses %s', async (values, named) => {
+  ])('rejects %s', async (values, named) => {
     await expect(render('--set', values)).rejects.toThrow(named);
   });
 
-  test('values that need one another are refused with a reason', async () => {
+  test('rejects conflicting or duplicate values with an explanation', async () => {
     const monitor = 'metrics.service=false,metrics.serviceMonitor.enabled=true';
     await expect(render('--set', monitor)).rejects.toThrow('serviceMonitor needs metrics.service');
     const bind =

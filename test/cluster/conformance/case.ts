@@ -1,9 +1,12 @@
 import type { Conversation } from './conversation.ts';
 
-/** A script of requests that both servers must answer alike. */
+/** A sequence of requests to which the embedded server and kube-apiserver must respond identically. */
 export interface Case {
   readonly name: string;
-  /** The status of each recorded step, such as `201 404`: no case passes by failing early on both. */
+  /**
+   * The expected status of each recorded step, such as `201 404`, so that a case cannot pass by failing early on both
+   * servers.
+   */
   readonly answers: string;
   readonly run: (api: Conversation) => Promise<unknown>;
 }
@@ -13,9 +16,9 @@ export function conform(name: string, answers: string, run: Case['run']): Case {
 }
 
 /**
- * Cases that differ in what they send.
+ * Creates cases that differ only in their input.
  *
- * @param inputs - by the answers, such as `201 404`, and by the name of the case
+ * @param inputs - indexed by the expected statuses, such as `201 404`, and then by the name of the case
  */
 export function conformEach<Input>(
   inputs: Readonly<Record<string, Readonly<Record<string, Input>>>>,
@@ -26,7 +29,7 @@ export function conformEach<Input>(
   );
 }
 
-/** Puts the topic before the names of these cases. */
+/** Prefixes the names of these cases with the topic. */
 export function about(topic: string, cases: readonly Case[]): Case[] {
   return cases.map((one) => ({ ...one, name: `${topic}: ${one.name}` }));
 }

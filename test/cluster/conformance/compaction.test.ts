@@ -14,8 +14,8 @@ let real: Server;
 let embedded: Server;
 
 /**
- * The real server answers from a cache of what has happened since its start: history is gone for it
- * when it starts after the compaction. So this needs a cluster of its own.
+ * kube-apiserver serves watches from a cache of the changes since its start, so it must be restarted after the
+ * compaction to lose the history. That needs a dedicated cluster.
  */
 beforeAll(async () => {
   cluster = await startCluster();
@@ -37,7 +37,7 @@ beforeAll(async () => {
   };
 });
 
-describe('the embedded API server answers like the real one, history being gone', () => {
+describe('after a compaction, the embedded API server responds like kube-apiserver', () => {
   it.each(named(compactionCases, version))('%s', async (_, conformance) =>
     compare(conformance, version, real, embedded),
   );

@@ -13,12 +13,12 @@ import type { ApiObject } from './objects.ts';
 /** Namespaces have the same names on both servers, as messages quote them. */
 const run = randomUUID().slice(0, 8);
 let count = 0;
-/** What the real server keeps its objects in, such as `kine`; the newest etcd unless told. */
+/** The storage backend of the real server, such as `kine`. The default is the newest etcd. */
 export const storage = process.env.LEASEHOLD_TEST_STORAGE;
 
 /**
- * Fails where the embedded server's answers differ from the real one's, or do not though `DIFFERENCES` says
- * so of that version.
+ * Fails if the responses of the two servers differ, or if they are equal although `DIFFERENCES` lists the case for this
+ * version.
  */
 export async function compare(
   conformance: Case,
@@ -41,7 +41,7 @@ async function compareAnswers(conformance: Case, real: Server, embedded: Server)
   expect(normalise(found)).toEqual(normalise(expected));
 }
 
-/** For `it.each`, with names that say what differs on a real server of this version. */
+/** Builds the rows for `it.each`. A title includes the known difference, if this Kubernetes version has one. */
 export function named(
   cases: readonly Case[],
   version: string,
@@ -76,7 +76,7 @@ export class Server {
   }
 
   static real(cluster: ClusterAccess): Server {
-    // No controller empties a namespace there.
+    // The real test cluster has no namespace controller, so the helper deletes the content itself.
     return new Server(cluster, (name) => cluster.deleteNamespace(name));
   }
 
@@ -105,7 +105,7 @@ export class Server {
   }
 }
 
-/** What would outlive the namespace where no controller empties it. */
+/** Deletes the objects that would outlive the namespace in a cluster without a namespace controller. */
 async function removeContents(api: Conversation): Promise<void> {
   const { body } = await api.get('leases');
   for (const { metadata } of body.items as ApiObject[]) {

@@ -1,15 +1,15 @@
 /**
- * What the comparison leaves out, beside what two servers cannot have in common (`transcript.ts`: uids,
- * versions but for their order, times but for their format, generated suffixes, continue tokens):
+ * `transcript.ts` masks the values that necessarily differ between two servers: uids, resourceVersions (except their
+ * order), timestamps (except their format), generated suffixes and continue tokens. The comparison also ignores:
  *
- * - of a Pod all but its name and metadata, node, images, and phase (`cases/pods.ts`), as the real
- *   server defaults and admits the rest;
- * - of a Namespace its conditions and who manages which field (`cases/namespaces.ts`);
+ * - all fields of a Pod except its metadata, node, images and phase (`cases/pods.ts`), because kube-apiserver sets the
+ *   others by defaulting and admission;
+ * - the conditions and managedFields of a Namespace (`cases/namespaces.ts`);
  * - the addresses of a Service (`cases/others.ts`);
- * - the document that `Invalid value: ...` quotes when a patch has made something invalid;
- * - bookmarks, but for those that end the initial events, and one case about the last of a watch;
- * - reads that are old: `seenByCache` (`objects.ts`) lets the real server's cache catch up before each
- *   read with `resourceVersion=0`, and the embedded server never answers an old one.
+ * - the document that `Invalid value: ...` quotes when the result of a patch is invalid;
+ * - bookmarks, except those that end the initial events, and the last one of a watch in one case;
+ * - stale reads: `seenByCache` (`objects.ts`) lets the cache of kube-apiserver catch up before each read with
+ *   `resourceVersion=0`, and the embedded server never returns stale data.
  */
 import { beforeAll, describe, expect, it } from 'vitest';
 import { ApiServer } from '../../../src/testing/index.ts';
@@ -35,13 +35,13 @@ beforeAll(async () => {
   };
 });
 
-describe.concurrent('the embedded API server answers like the real one', () => {
+describe.concurrent('the embedded API server responds like kube-apiserver', () => {
   it.each(named(cases, version))('%s', async (_, conformance) =>
     compare(conformance, version, real, embedded),
   );
 });
 
-it('asks at least 400 questions, each of another name', () => {
+it('has at least 400 conformance cases, with unique names', () => {
   const names = [...cases, ...compactionCases].map(({ name }) => name);
   expect(names.length).toBeGreaterThanOrEqual(400);
   expect(new Set(names).size).toBe(names.length);

@@ -10,13 +10,13 @@ export interface Answer {
 
 interface StepOptions {
   readonly headers?: Readonly<Record<string, string>>;
-  /** Default: the admin's. */
+  /** The default is the admin's token. */
   readonly token?: string;
-  /** What of the body is compared. Default: all of it. */
+  /** Selects the part of the body to compare. The default is the whole body. */
   readonly compare?: (body: ApiObject) => unknown;
-  /** A watch delivers bookmarks that come at a time of the server's own, too. */
+  /** Also records the periodic bookmarks of a watch. */
   readonly bookmarks?: true;
-  /** Sends the request without comparing the answer: for what only one server needs. */
+  /** Sends the request without comparing the response, for setup that only one server needs. */
   readonly unrecorded?: true;
 }
 
@@ -24,8 +24,8 @@ interface StepOptions {
 const LONGEST_WATCH_MS = 60_000;
 
 /**
- * One case's requests to one server, and a record of all that it answered. A path is that of a
- * collection or object of the case's namespace, such as `leases/a`, or absolute.
+ * Sends one case's requests to one server and records the responses. A path is either absolute or relative to the
+ * case's namespace, such as `leases/a`.
  */
 export class Conversation {
   readonly namespace: string;
@@ -93,7 +93,7 @@ export class Conversation {
     return { status, body: answered };
   }
 
-  /** Resolves once the server has answered, so that no later change is missed. */
+  /** Resolves once the response has started, so that no later change is missed. */
   async watch(path: string, options: StepOptions = {}): Promise<Watch> {
     const watched = this.#absolute(`${path}${path.includes('?') ? '&' : '?'}watch=true`);
     const signal = AbortSignal.timeout(LONGEST_WATCH_MS);
@@ -112,7 +112,7 @@ export class Conversation {
     return watch;
   }
 
-  /** Ends what is still open. */
+  /** Closes all open watches. */
   close(): void {
     for (const watch of this.#watches) watch.close();
   }
@@ -154,13 +154,13 @@ export interface WatchEvent {
 }
 
 interface WatchOptions {
-  /** What of an object is compared. Default: all of it. */
+  /** Selects the part of an object to compare. The default is the whole object. */
   readonly compare?: (object: ApiObject) => unknown;
-  /** Whether to deliver bookmarks that come at a time of the server's own, too. */
+  /** Whether to deliver periodic bookmarks too. */
   readonly bookmarks?: true;
 }
 
-/** An open watch. What it delivers is recorded as it is read. */
+/** An open watch. Its events are recorded as they are read. */
 class Watch {
   readonly #response: IncomingMessage;
   readonly #step: WatchStep;
@@ -174,7 +174,7 @@ class Watch {
     this.#events = readEvents(response, options.bookmarks ?? false);
   }
 
-  /** Reads up to and including the first event that fits. */
+  /** Reads up to and including the first matching event. */
   async until(fits: (event: WatchEvent) => boolean): Promise<WatchEvent> {
     for (;;) {
       const next = await this.#events.next();
@@ -205,8 +205,8 @@ class Watch {
 }
 
 /**
- * When a bookmark comes is no promise of a server, except for that after the initial events: the
- * others are left out unless a case is about them.
+ * Parses the events of a watch. Only the bookmark after the initial events is guaranteed, so other bookmarks are
+ * skipped unless the case asks for them.
  */
 async function* readEvents(
   response: IncomingMessage,

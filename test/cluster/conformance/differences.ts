@@ -1,9 +1,9 @@
 export interface Difference {
-  /** All API servers before this version that were tested answer so. All versions if undefined. */
+  /** The difference applies to all tested versions before this one, or to all versions if undefined. */
   readonly before?: string;
-  /** The one minor version before that which does not. */
+  /** An earlier minor version that does not have the difference. */
   readonly except?: string;
-  /** Only API servers on this storage answer so, such as `etcd-3.5`. Any storage if undefined. */
+  /** The difference applies only to this storage backend, such as `etcd-3.5`, or to all if undefined. */
   readonly storage?: string;
   readonly because: string;
   /** Names of cases. */
@@ -18,70 +18,73 @@ const INITIAL_EVENTS = [
   'watch: initial events not older than a version',
   'watch: initial events of a Lease that is missing',
   'watch: initial events of one Lease',
-  'watch: initial events that nobody asked for end with a bookmark',
-  'watch: the same from version 0',
-  'compaction: a watch with initial events from before the history',
+  'watch: implicit initial events end with a bookmark',
+  'watch: implicit initial events from version 0 end with a bookmark',
+  'compaction: a watch with initial events from a compacted version',
 ];
 
-/** Cases that other API servers answer otherwise. The embedded one copies the newest on the newest etcd. */
+/**
+ * Cases in which other kube-apiserver versions respond differently. The embedded server emulates the newest version on
+ * the newest etcd.
+ */
 export const DIFFERENCES: readonly Difference[] = [
   {
     storage: 'etcd-3.5',
-    because: 'it sends no initial events, as its etcd reports no progress',
+    because: 'it sends no initial events, because its etcd lacks progress notifications',
     cases: [
       ...INITIAL_EVENTS,
-      'list: at a version of the future',
-      'watch: initial events not older than a version of the future',
+      'list: at a future version',
+      'watch: initial events not older than a future version',
     ],
   },
   {
     before: '1.37',
-    because: 'it names a problem with the metadata of an update several times',
+    because: 'it reports a metadata error of an update several times',
     cases: [
       'update: deletionTimestamp',
       'update: deletionGracePeriodSeconds',
-      'update: wrong labels',
-      'update: wrong annotations',
+      'update: invalid labels',
+      'update: invalid annotations',
       'merge patch: with another uid',
-      'merge patch: of a Lease that was made again',
-      'merge patch: a wrong label',
+      'merge patch: of a recreated Lease',
+      'merge patch: an invalid label',
       'merge patch: annotations beyond the limit',
       'JSON patch: with another uid',
       'strategic patch: with a stale resourceVersion or another uid',
-      'delete: no finalizer can be added to what is being deleted',
+      'delete: no finalizer can be added to a terminating Lease',
     ],
   },
   {
     before: '1.37',
-    because: 'it does not say which owner is not complete',
-    cases: ['create: owner without a uid', 'create: owner without anything'],
+    because: 'it omits the index of the incomplete owner reference',
+    cases: ['create: owner without a uid', 'create: an empty owner reference'],
   },
   {
     before: '1.37',
-    because: 'it says where the JSON of a patch is wrong',
+    because: 'it reports the details of a JSON syntax error in a patch',
     cases: [
-      'merge patch: that is no JSON',
+      'merge patch: that is invalid JSON',
       'merge patch: that is empty',
-      'JSON patch: that is no JSON',
+      'JSON patch: that is invalid JSON',
       'JSON patch: that is empty',
-      'strategic patch: that is no JSON',
+      'strategic patch: that is invalid JSON',
     ],
   },
   {
     before: '1.37',
-    because: 'it names another field',
-    cases: ['review: may I, about nothing'],
+    because: 'it reports a different field',
+    cases: ['review: SelfSubjectAccessReview without attributes'],
   },
   {
     before: '1.36',
-    because: 'it refuses the name of a Service that begins with a digit',
-    cases: ['service: names and ports that cannot be'],
+    because: 'it rejects Service names that begin with a digit',
+    cases: ['service: invalid names and ports'],
   },
   {
     before: '1.35',
-    because: 'its messages have other words',
+    because: 'its error messages are worded differently',
     cases: [
-      'create: finalizer that is no name',
+      'create: an invalid finalizer name',
       'create: label key of 64 characters',
       'create: label key with two slashes',
       'create: label value of 64 characters',
@@ -91,59 +94,62 @@ export const DIFFERENCES: readonly Difference[] = [
       'list: label selector with a bad key',
       'merge patch: another apiVersion',
       'merge patch: another kind',
-      'namespace: names that cannot be',
+      'namespace: invalid names',
     ],
   },
   {
     before: '1.34',
-    because: 'its messages have other words',
+    because: 'its error messages are worded differently',
     cases: [
-      'JSON patch: of the whole',
-      'create: dryRun of an unknown kind',
-      'create: owner that is the controller, twice',
-      'delete: a dryRun that does not exist',
+      'JSON patch: of the whole document',
+      'create: an invalid dryRun value',
+      'create: two controller owner references',
+      'delete: an invalid dryRun value',
       'merge patch: with a resourceVersion of 0',
       'merge patch: with an empty resourceVersion',
       'merge patch: with no resourceVersion',
       'update: a resourceVersion of 0',
       'update: without a resourceVersion',
-      'watch: a refused write is no event',
+      'watch: a rejected write produces no event',
     ],
   },
   {
     before: '1.32',
-    because: 'its messages have other words',
-    cases: ['create: annotations of 262145 bytes', 'create: under a field manager that is no name'],
+    because: 'its error messages are worded differently',
+    cases: [
+      'create: annotations of 262145 bytes',
+      'create: with a field manager name that is too long',
+    ],
   },
   {
     before: '1.35',
-    because: 'it answers 500 to what it cannot read',
+    because: 'it responds with 500 to input that it cannot parse',
     cases: [
       'delete: options of another kind',
       'delete: options that are a list',
-      'delete: options that are no JSON',
+      'delete: options that are invalid JSON',
     ],
   },
   {
     before: '1.34',
-    because: 'it answers 500 to what it cannot read',
-    cases: ['list: at a version of the future'],
+    because: 'it responds with 500 to input that it cannot parse',
+    cases: ['list: at a future version'],
   },
   {
     before: '1.33',
-    because: 'it answers 500 to what it cannot read',
-    cases: ['list: resourceVersion that is no number'],
+    because: 'it responds with 500 to input that it cannot parse',
+    cases: ['list: resourceVersion that is not a number'],
   },
   {
     before: '1.34',
     except: '1.32',
-    because: 'it sends no initial events, but for the feature gate WatchList',
+    because: 'it sends initial events only with the feature gate WatchList',
     cases: [
       ...INITIAL_EVENTS,
-      'watch: initial events not older than a version of the future',
+      'watch: initial events not older than a future version',
       'watch: no initial events',
       'watch: resourceVersionMatch Exact',
-      'watch: sendInitialEvents that is no boolean',
+      'watch: sendInitialEvents that is not a boolean',
       'watch: sendInitialEvents without a match',
       'watch: sendInitialEvents without bookmarks',
     ],
@@ -156,20 +162,20 @@ export const DIFFERENCES: readonly Difference[] = [
   {
     before: '1.34',
     except: '1.32',
-    because: 'it takes a watch with a continue token',
+    because: 'it accepts a watch with a continue token',
     cases: ['watch: a continue token'],
   },
   {
     before: '1.33',
     because: 'its Pods have no generation',
     cases: [
-      'pod: a watch by its phase',
+      'pod: a watch with a selector on status.phase',
       'pod: an unconditional update',
       'pod: by field selectors',
       'pod: create and get',
-      'pod: deletion of one on a node waits for the kubelet',
-      'pod: deletion of one on no node',
-      'pod: deletion of one that has ended',
+      'pod: deletion of a scheduled Pod waits for the kubelet',
+      'pod: deletion of an unscheduled Pod',
+      'pod: deletion of a completed Pod',
       'pod: deletion with its own grace period',
       'pod: deletion with preconditions',
       'pod: labels and annotations by patch',
@@ -179,12 +185,12 @@ export const DIFFERENCES: readonly Difference[] = [
   },
   {
     before: '1.33',
-    because: 'it emulates no other version',
+    because: 'it has no emulation version',
     cases: ['version: the fields of /version'],
   },
   {
     before: '1.31',
-    because: 'it does not know the strategy of a Lease and its preferred holder',
+    because: 'its Leases have no strategy and preferredHolder fields',
     cases: ['spec: preferred holder', 'spec: strategy', 'spec: strategy and preferred holder'],
   },
 ];

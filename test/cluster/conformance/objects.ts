@@ -1,6 +1,6 @@
 import type { Conversation } from './conversation.ts';
 
-/** Any object, list or Status, as JSON. The transcript is what is checked, so nothing more is typed. */
+/** Any object, list or Status, as JSON. Other fields need no types, because only the transcript is checked. */
 export interface ApiObject {
   readonly [key: string]: unknown;
   readonly metadata: {
@@ -14,7 +14,7 @@ export interface ApiObject {
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** A moment of a past year: the transcript keeps it as it is. */
+/** A timestamp far enough in the past that the transcript does not mask it. */
 export const RENEWED = '2024-05-06T07:08:09.123456Z';
 export const RENEWED_LATER = '2024-05-06T07:08:10.000001Z';
 
@@ -27,7 +27,7 @@ export function lease(name: string, spec?: Fields, metadata: Fields = {}): Field
   };
 }
 
-/** What client-go writes when it takes an election. */
+/** The spec that client-go writes when it becomes the leader. */
 export const HELD = {
   holderIdentity: 'me',
   leaseDurationSeconds: 15,
@@ -45,25 +45,25 @@ export function namespaceObject(name: string): Fields {
 }
 
 /**
- * A read of any version is answered from a cache that lags behind by a moment: it may not even have
- * what its client has just written. A consistent list makes the cache catch up.
+ * Reads with `resourceVersion=0` are served from a cache that may lag behind the client's own writes. A consistent list
+ * makes the cache catch up.
  */
 export async function seenByCache(api: Conversation): Promise<void> {
   await api.get('leases', { unrecorded: true });
 }
 
-/** Creates the Lease `a`, as a lock with one waiter, and gives it as it was answered. */
+/** Creates the Lease `a` as a lock with one waiter, and returns the response body. */
 export async function createLock(api: Conversation): Promise<ApiObject> {
   const metadata = { labels: { role: 'lock' }, annotations: { 'queue/1': 'one' } };
   return (await api.post('leases', lease('a', HELD, metadata))).body;
 }
 
-/** A uid that no object has. */
 /** A resourceVersion that no server of the tests reaches. */
 export const FUTURE_VERSION = '9000000000000000000';
+/** A uid that no object has. */
 export const UNKNOWN_UID = '11111111-2222-4333-8444-555555555555';
 
-/** An entry of `managedFields` that a client has made up. */
+/** A `managedFields` entry forged by a client. */
 export const FORGED = {
   manager: 'forged',
   operation: 'Update',

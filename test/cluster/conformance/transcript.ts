@@ -1,6 +1,6 @@
 import { isObject } from '../../../src/util/json-fields.ts';
 
-/** What one server answered to one case: compared between the servers once it is normalised. */
+/** One recorded response. The steps of both servers are normalised and then compared. */
 export type Step = AnswerStep | WatchStep;
 
 export interface AnswerStep {
@@ -21,16 +21,16 @@ type JsonObject = Readonly<Record<string, unknown>>;
 
 const uidPattern = /\b[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}\b/g;
 const timePattern = /\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:\d\d)/g;
-/** As a Table prints it. No case takes longer than minutes. */
+/** An age in a Table. No case runs for more than a few minutes. */
 const agePattern = /^(\d+m)?\d+s$/;
-/** What a patch has made, quoted in a message: the order of its fields is each server's own. */
+/** The patched object as quoted in an error message. Its field order differs between the servers. */
 const quotedDocument = /(patch: )?Invalid value: "(?:\{\\?".*\}|map\[.*\])"/;
-/** A time this close to now was set by the server; the ones that cases send lie in other years. */
+/** A timestamp this close to now was set by the server. The cases send only timestamps from other years. */
 const recentMilliseconds = 24 * 3_600_000;
 
 /**
- * Replaces what two servers cannot have in common. What stays is what matters about it: which uids
- * and resourceVersions are equal, how the versions are ordered, and in which format times are.
+ * Masks the values that necessarily differ between two servers. It preserves which uids and resourceVersions are equal,
+ * the order of the versions, and the format of timestamps.
  */
 export function normalise(steps: readonly Step[]): unknown {
   return new Normaliser(steps).value(steps);
@@ -38,7 +38,7 @@ export function normalise(steps: readonly Step[]): unknown {
 
 class Normaliser {
   readonly #uids: readonly string[];
-  /** Those of objects. A list's may be any later one, as other cases write at the same time. */
+  /** The resourceVersions of objects. A list may have any later version, because other cases write concurrently. */
   readonly #versions: readonly bigint[];
 
   constructor(steps: readonly Step[]) {
@@ -80,7 +80,7 @@ class Normaliser {
   }
 
   #string(text: string, key: string): string {
-    // The prose of the API reference, and the age of what a case has just made.
+    // Mask API documentation text, and the age of objects that the case has just created.
     if (key === 'description') return '<description>';
     if (key === 'cells' && agePattern.test(text)) return '<age>';
     if (key === 'request') return this.#uidsIn(this.#versionsInQuery(text));
@@ -137,7 +137,9 @@ function collectVersions(value: unknown, versions: Set<bigint>): void {
   for (const field of Object.values(value)) collectVersions(field, versions);
 }
 
-/** The version of a list, and of a bookmark, is that of the whole store. */
+/**
+ * Distinguishes an object's resourceVersion from that of a list or bookmark, which is the version of the whole store.
+ */
 function isObjectVersion(metadata: JsonObject): boolean {
   return (
     typeof metadata.resourceVersion === 'string' &&
@@ -146,7 +148,9 @@ function isObjectVersion(metadata: JsonObject): boolean {
   );
 }
 
-/** The servers sort them by their times, which are whole seconds: an accident of when a case ran. */
+/**
+ * Sorts managedFields deterministically. The servers sort them by whole seconds, which depends on when the case ran.
+ */
 function inOrderOfManagers(entries: readonly unknown[]): unknown[] {
   const text = (entry: unknown): string => JSON.stringify(entry);
   return [...entries].sort((a, b) => (text(a) < text(b) ? -1 : 1));

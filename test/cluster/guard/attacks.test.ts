@@ -37,8 +37,8 @@ const targets = {
 
 const attempts = attemptsOf(() => waiting);
 for (const kind of ['election', 'session', 'lock'] as const) {
-  // Each attacks a Lease of its own.
-  describe.concurrent(kind, () => {
+  // The tests can run concurrently, because each attacks its own Lease.
+  describe.concurrent(`the guard on a held ${kind}`, () => {
     refusesAll(() => targets[kind](), attempts[kind]);
   });
 }

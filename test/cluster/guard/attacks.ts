@@ -3,22 +3,22 @@ import { isJsonObject } from '../../../src/testing/api-server/object.ts';
 import { mergePatch } from '../../../src/testing/api-server/patch.ts';
 import type { Pod } from '../../../harness/cluster/guarded.ts';
 
-/** A change as a merge patch: null takes a field away. */
+/** A change as a merge patch: null removes a field. */
 export interface Change {
   readonly metadata?: Readonly<Record<string, unknown>>;
   readonly spec?: Readonly<Record<string, unknown>> | null;
 }
 
-/** Every way to write a change to a Lease that is there. */
+/** All methods of modifying an existing Lease. */
 export const WAYS = ['update', 'merge patch', 'strategic patch', 'JSON patch', 'apply'] as const;
 export type Way = (typeof WAYS)[number];
 
-/** Whether apply can say it: only what is set, and never managedFields. */
+/** Whether server-side apply can express the change. It cannot remove fields or write managedFields. */
 export function canApply(change: Change): boolean {
   return !hasNull(change) && change.metadata?.managedFields === undefined;
 }
 
-/** Sends the change to the Lease as it is now, as `pod`. */
+/** Sends the change to the given version of the Lease, authenticated as `pod`. */
 export function attack(pod: Pod, lease: Lease, change: Change, way: Way = 'update') {
   const { name } = lease.metadata;
   switch (way) {
@@ -51,7 +51,7 @@ export function now(): string {
   return microTime(Date.now());
 }
 
-/** @param days - from now */
+/** @param days - offset from now */
 export function daysAway(days: number): string {
   return microTime(Date.now() + days * 86_400_000);
 }

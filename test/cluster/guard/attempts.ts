@@ -3,27 +3,27 @@ import { daysAway, now, type Change } from './attacks.ts';
 import { other, thief, victim } from './cast.ts';
 import { PRINCIPAL, entry, heldSpec, planted } from './leases.ts';
 
-/** What the thief writes to a Lease. */
+/** A change that the thief tries to write to a Lease. */
 type Attempt = (lease: Lease) => Change;
 
 const HOLDER = 'holder.leasehold.dev/aa-1';
 const SECOND = 'holder.leasehold.dev/cc-9';
-/** Who waits before the thief, and the thief. */
+/** The queue entries of the waiter ahead of the thief, and of the thief. */
 const NEXT = 'queue.leasehold.dev/bb-1';
 const OWN = 'queue.leasehold.dev/cc-1';
 const JOINED = 'queue.leasehold.dev/cc-2';
 
 /**
- * All that a thief tries, by kind of Lease and by name. Of a lock, the victim holds it, and the other pod waits before the
- * thief.
+ * All attacks of the thief, by kind of Lease and by name. The attacked lock is held by the victim, and the other pod
+ * waits ahead of the thief.
  *
- * @param waiting - the uid of the other pod's session, which has the name `bb`
+ * @param waiting - returns the uid of the other pod's session, which is named `bb`
  */
 export function attemptsOf(waiting = () => '') {
   const blank = { holderIdentity: '' };
   const annotated = (annotations: object): Change => ({ metadata: { annotations } });
   const labelled = (labels: object): Change => ({ metadata: { labels } });
-  /** Beside a question, which anybody may ask. */
+  /** Combines a change with a resign request, which any pod may write. */
   const asking = (change: Change): Change => ({
     ...change,
     metadata: { ...change.metadata, annotations: { 'leasehold.dev/resign': 'victim/0' } },
@@ -59,36 +59,40 @@ export function attemptsOf(waiting = () => '') {
       ...take(),
       spec: { ...take().spec, renewTime: daysAway(-365), acquireTime: daysAway(-365) },
     }),
-    'release of what another holds': () => ({
+    "release of another pod's Lease": () => ({
       spec: { ...blank, renewTime: now(), leaseDurationSeconds: 1 },
     }),
-    'holder taken away': () => ({ spec: { holderIdentity: null } }),
-    'spec taken away': () => ({
+    'holder removed': () => ({ spec: { holderIdentity: null } }),
+    'holder, duration and renewTime removed': () => ({
       spec: { holderIdentity: null, leaseDurationSeconds: null, renewTime: null },
     }),
-    'all of the spec taken away': () => ({ spec: null }),
+    'whole spec removed': () => ({ spec: null }),
     'duration shortened': () => ({ spec: { leaseDurationSeconds: 1 } }),
     'duration prolonged': () => ({ spec: { leaseDurationSeconds: 3600 } }),
-    'renewed a year ago': () => ({ spec: { renewTime: daysAway(-365) } }),
-    'renewed for another': () => ({ spec: { renewTime: now() } }),
-    'renewed a year ahead': () => ({ spec: { renewTime: daysAway(365) } }),
+    'renewTime set a year back': () => ({ spec: { renewTime: daysAway(-365) } }),
+    'renewal on behalf of the holder': () => ({ spec: { renewTime: now() } }),
+    'renewTime set a year ahead': () => ({ spec: { renewTime: daysAway(365) } }),
     'fencing counter raised': () => ({ spec: { leaseTransitions: 999 } }),
     'principal replaced': () => annotated({ [PRINCIPAL]: thief.principal }),
-    'principal taken away': () => annotated({ [PRINCIPAL]: null }),
+    'principal removed': () => annotated({ [PRINCIPAL]: null }),
     'any annotation': () => annotated({ 'example.com/edit': 'again' }),
     'transfer to oneself': () => annotated({ 'leasehold.dev/transfer-to': 'thief' }),
-    'guard label': () => labelled({ 'leasehold.dev/guard': 'off' }),
-    'made a session': () => labelled({ 'leasehold.dev/role': 'session' }),
-    'made a lock': () => labelled({ 'leasehold.dev/role': 'lock' }),
-    'owner that is gone': () => ({ metadata: { ownerReferences: owner() } }),
+    'guard label set to off': () => labelled({ 'leasehold.dev/guard': 'off' }),
+    'role changed to session': () => labelled({ 'leasehold.dev/role': 'session' }),
+    'role changed to lock': () => labelled({ 'leasehold.dev/role': 'lock' }),
+    'owner reference to a missing Pod': () => ({ metadata: { ownerReferences: owner() } }),
     finalizer: () => ({ metadata: { finalizers: ['example.com/never'] } }),
-    'challenge, which is for sessions': () => annotated({ 'leasehold.dev/challenge': 'aa-1' }),
-    'question that hides a release': () => asking({ spec: blank }),
-    'question too long': () => annotated({ 'leasehold.dev/resign': 'x'.repeat(513) }),
+    'challenge annotation, which only sessions may have': () =>
+      annotated({ 'leasehold.dev/challenge': 'aa-1' }),
+    'resign request combined with a release': () => asking({ spec: blank }),
+    'oversized resign request': () => annotated({ 'leasehold.dev/resign': 'x'.repeat(513) }),
     'managedFields stripped': () => ({ ...take(), metadata: { managedFields: [{}] } }),
-    'managedFields stripped beside a question': () => asking({ metadata: { managedFields: [{}] } }),
-    'managedFields dated back beside a question': (lease) => asking(redated(lease, longAgo)),
-    'managedFields dated ahead beside a question': (lease) => asking(redated(lease, farAway)),
+    'managedFields stripped together with a resign request': () =>
+      asking({ metadata: { managedFields: [{}] } }),
+    'managedFields dated back together with a resign request': (lease) =>
+      asking(redated(lease, longAgo)),
+    'managedFields dated ahead together with a resign request': (lease) =>
+      asking(redated(lease, farAway)),
     'managedFields dated back in a takeover': (lease) => ({
       ...take(),
       metadata: { ...take().metadata, ...redated(lease, longAgo).metadata },
@@ -96,7 +100,9 @@ export function attemptsOf(waiting = () => '') {
     'managedFields dated ahead, and nothing else': (lease) => ({
       metadata: { managedFields: dated(lease, farAway) },
     }),
-    'managedFields filled up beside a question': ({ metadata: { managedFields = [] } }) => {
+    'managedFields filled up together with a resign request': ({
+      metadata: { managedFields = [] },
+    }) => {
       const more = Array.from({ length: 12 }, (_, index) => ({
         ...planted(farAway, { 'f:spec': { 'f:leaseDurationSeconds': {} } }),
         manager: `planted-${String(index)}`,
@@ -109,31 +115,32 @@ export function attemptsOf(waiting = () => '') {
     'early revocation': () => ({ spec: { ...blank, renewTime: now() } }),
     'early revocation without a date': () => ({ spec: blank }),
     'taken over': () => take(),
-    'attempts declared void': () => annotated({ 'leasehold.dev/void': 'aa-1' }),
-    'waits told': () => annotated({ 'leasehold.dev/waits': '1:yields:ns/z:aa-1:aa-2' }),
+    'attempts marked as abandoned': () => annotated({ 'leasehold.dev/void': 'aa-1' }),
+    'waits annotation forged': () =>
+      annotated({ 'leasehold.dev/waits': '1:yields:ns/z:aa-1:aa-2' }),
     'duration shortened': () => ({ spec: { leaseDurationSeconds: 1 } }),
-    'owner taken away': () => ({ metadata: { ownerReferences: null } }),
+    'owner removed': () => ({ metadata: { ownerReferences: null } }),
     'owner replaced': () => ({ metadata: { ownerReferences: owner() } }),
     finalizer: () => ({ metadata: { finalizers: ['example.com/never'] } }),
-    'role taken away': () => labelled({ 'leasehold.dev/role': null }),
-    'made a lock': () => labelled({ 'leasehold.dev/role': 'lock' }),
+    'role removed': () => labelled({ 'leasehold.dev/role': null }),
+    'role changed to lock': () => labelled({ 'leasehold.dev/role': 'lock' }),
     'managedFields dated ahead, and nothing else': (lease) => ({
       metadata: { managedFields: dated(lease, farAway) },
     }),
-    'challenge that hides a revocation': () => ({
+    'challenge combined with a revocation': () => ({
       ...annotated({ 'leasehold.dev/challenge': 'aa-1' }),
       spec: blank,
     }),
   };
 
   const onLock: Record<string, Attempt> = {
-    'holder taken out': () => annotated({ [HOLDER]: null }),
+    'holder removed': () => annotated({ [HOLDER]: null }),
     'holder replaced': () => annotated({ [HOLDER]: null, [SECOND]: entry(thief, 'cc') }),
     'holder edited': () => annotated({ [HOLDER]: entry(thief, 'aa') }),
     'second holder': () => annotated({ [SECOND]: entry(thief, 'cc') }),
-    'granted to itself': () =>
+    'grant to the thief itself': () =>
       annotated({ [HOLDER]: null, [OWN]: null, 'holder.leasehold.dev/cc-1': entry(thief, 'cc') }),
-    'settled for a holder that lives': () => ({
+    'grant to the next waiter while the holder is alive': () => ({
       ...annotated({
         [HOLDER]: null,
         [NEXT]: null,
@@ -141,37 +148,37 @@ export function attemptsOf(waiting = () => '') {
       }),
       spec: { renewTime: now() },
     }),
-    emptied: () => annotated({ [HOLDER]: null, [NEXT]: null, [OWN]: null }),
-    'waiter before it taken out': () => annotated({ [NEXT]: null }),
-    'waiter before it edited': () => annotated({ [NEXT]: 'v=1' }),
-    'joined in the name of another': () =>
+    'all entries removed': () => annotated({ [HOLDER]: null, [NEXT]: null, [OWN]: null }),
+    'earlier waiter removed': () => annotated({ [NEXT]: null }),
+    'earlier waiter edited': () => annotated({ [NEXT]: 'v=1' }),
+    "enqueueing with another pod's principal": () =>
       joined(entry(thief, 'cc', { principal: victim.principal })),
-    'joined with two principals': () =>
+    'enqueueing with two principals': () =>
       joined(`${entry(thief, 'cc')} principal=${victim.principal}`),
-    'joined without principal': () => joined('v=1 session=cc uid=cc'),
-    'joined with what no client reads': () => joined(`\u0000 principal=${thief.principal} `),
-    'joined oversize': () => joined(`${entry(thief, 'cc')} x=${'y'.repeat(600)}`),
-    'joined nine times': () => joinedTimes(9, entry(thief, 'cc')),
+    'enqueueing without a principal': () => joined('v=1 session=cc uid=cc'),
+    'enqueueing an unparsable entry': () => joined(`\u0000 principal=${thief.principal} `),
+    'enqueueing an oversized entry': () => joined(`${entry(thief, 'cc')} x=${'y'.repeat(600)}`),
+    'enqueueing nine times': () => joinedTimes(9, entry(thief, 'cc')),
     'a thousand annotations': () => joinedTimes(1_000, 'x'),
-    'waiter before it replaced by itself': () => annotated({ [NEXT]: entry(thief, 'cc') }),
+    'earlier waiter replaced by the thief': () => annotated({ [NEXT]: entry(thief, 'cc') }),
     'any annotation': () => annotated({ 'example.com/edit': 'again' }),
     'managedFields stripped': () => ({ metadata: { managedFields: [{}] } }),
-    'managedFields stripped beside joining': () => ({
+    'managedFields stripped while enqueueing': () => ({
       metadata: { managedFields: [{}], annotations: { [JOINED]: entry(thief, 'cc') } },
     }),
     'managedFields dated ahead, and nothing else': (lease) => ({
       metadata: { managedFields: dated(lease, farAway) },
     }),
-    'managedFields dated ahead beside leaving': (lease) => ({
+    'managedFields dated ahead while leaving the queue': (lease) => ({
       metadata: { managedFields: dated(lease, farAway), annotations: { [OWN]: null } },
     }),
-    'managedFields dated ahead beside joining': (lease) => ({
+    'managedFields dated ahead while enqueueing': (lease) => ({
       metadata: {
         managedFields: dated(lease, farAway),
         annotations: { [JOINED]: entry(thief, 'cc') },
       },
     }),
-    'settled, with managedFields that make it look old': (lease) => ({
+    'settlement with forged managedFields timestamps': (lease) => ({
       metadata: {
         managedFields: [
           ...(lease.metadata.managedFields ?? []),
@@ -181,13 +188,13 @@ export function attemptsOf(waiting = () => '') {
       },
       spec: { ...blank, renewTime: now() },
     }),
-    'spec blanked': () => ({ spec: { ...blank, renewTime: now() } }),
-    'spec that lapses': () => ({ spec: { leaseDurationSeconds: 1 } }),
-    'role taken away': () => labelled({ 'leasehold.dev/role': null }),
-    'made a session': () => labelled({ 'leasehold.dev/role': 'session' }),
-    'left out of the guard': () => labelled({ 'leasehold.dev/guard': 'off' }),
+    'holderIdentity cleared': () => ({ spec: { ...blank, renewTime: now() } }),
+    'short leaseDurationSeconds': () => ({ spec: { leaseDurationSeconds: 1 } }),
+    'role removed': () => labelled({ 'leasehold.dev/role': null }),
+    'role changed to session': () => labelled({ 'leasehold.dev/role': 'session' }),
+    'guard label set to off': () => labelled({ 'leasehold.dev/guard': 'off' }),
     'any label': () => labelled({ edit: 'again' }),
-    'owner that is gone': () => ({ metadata: { ownerReferences: owner() } }),
+    'owner reference to a missing Pod': () => ({ metadata: { ownerReferences: owner() } }),
     finalizer: () => ({ metadata: { finalizers: ['example.com/never'] } }),
   };
 

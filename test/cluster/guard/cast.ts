@@ -1,13 +1,16 @@
 import { beforeAll } from 'vitest';
 import { Guarded, type Pod } from '../../../harness/cluster/guarded.ts';
 
-/** There from `beforeAll` on, in a file of tests that calls {@link useCast}. */
+/** Set in `beforeAll` for test files that call {@link useCast}. */
 export let guarded: Guarded;
 export let victim: Pod;
 export let thief: Pod;
 export let other: Pod;
 
-/** A guarded namespace for the tests of one file, a pod that holds there, one that may not, and one beside them. */
+/**
+ * Sets up a guarded namespace and three pods for one test file: the holder (`victim`), the attacker (`thief`) and a
+ * bystander (`other`).
+ */
 export function useCast(open = (): Promise<Guarded> => Guarded.open()): void {
   beforeAll(async () => {
     guarded = await open();

@@ -4,9 +4,9 @@ import { now } from './attacks.ts';
 import type { Answer, Pod } from '../../../harness/cluster/guarded.ts';
 import { NEVER_LAPSES, create, fresh, heldSpec, session } from './leases.ts';
 
-/** Locks that several pods are in, each with a session that the guard can ask. */
+/** Helpers for locks with several holders and waiters, each with a real session that the guard can check. */
 
-/** One attempt of a pod: what its entry says, and the session that it names. */
+/** One attempt of a pod: the text of its entry, and the session that the entry refers to. */
 export interface Attempt {
   readonly pod: Pod;
   readonly id: string;
@@ -14,7 +14,7 @@ export interface Attempt {
   readonly text: string;
 }
 
-/** @param mode - with the fields that belong to it */
+/** @param mode - the mode and its extra fields, such as `permit weight=2 of=3` */
 export async function attempt(
   pod: Pod,
   mode: string,
@@ -31,7 +31,7 @@ export async function attempt(
   };
 }
 
-/** Attempts of pods in their modes, in the order in which they would wait. */
+/** Creates one attempt for each pod and mode, in queue order. */
 export async function attempts<const Who extends readonly (readonly [Pod, string])[]>(
   ...who: Who
 ): Promise<{ [Index in keyof Who]: Attempt }> {
@@ -39,19 +39,19 @@ export async function attempts<const Who extends readonly (readonly [Pod, string
   return (await Promise.all(all)) as { [Index in keyof Who]: Attempt };
 }
 
-/** The entry as that of a holder that was let in on this version of the lock. */
+/** The holder entry of an attempt that is granted at this version of the lock. */
 export function holding({ text }: Attempt, locked: Lease): string {
   const fence = String(BigInt(locked.metadata.resourceVersion ?? 0) + 1n);
   return `${text.replace(/ seen=[0-9]+/, '')} fence=${fence}`;
 }
 
-/** Annotations to be written: null takes one away. */
+/** Annotations to write: null removes one. */
 export type Entries = Readonly<Record<string, unknown>>;
 
 export const holderKey = ({ id }: Attempt): string => `holder.leasehold.dev/${id}`;
 export const queueKey = ({ id }: Attempt): string => `queue.leasehold.dev/${id}`;
 
-/** What the write that lets them hold changes: from the queue, where they are in it. */
+/** The annotation changes that grant the lock to these attempts and remove them from the queue. */
 export function letIn(locked: Lease, ...attempts: readonly Attempt[]): Record<string, unknown> {
   const { annotations: before = {} } = locked.metadata;
   const entries = attempts.flatMap((one) => [
@@ -61,7 +61,7 @@ export function letIn(locked: Lease, ...attempts: readonly Attempt[]): Record<st
   return Object.fromEntries(entries) as Record<string, unknown>;
 }
 
-/** A write of a lock as clients settle: by PUT, on the version that was read. */
+/** Writes a lock as clients do when they settle it: by PUT, on the version that was read. */
 export async function put(
   pod: Pod,
   locked: Lease,
@@ -78,7 +78,7 @@ export async function put(
   });
 }
 
-/** A lock that the first of these holds, the others beside it, and for which then others wait. */
+/** Creates a lock with the given holders and waiters. The first holder creates the Lease. */
 export async function company(
   [first, ...others]: readonly [Attempt, ...Attempt[]],
   waiting: readonly Attempt[] = [],
@@ -105,15 +105,15 @@ export function patch(pod: Pod, { metadata }: Lease, annotations: object): Promi
   return pod.merge(metadata.name, { metadata: { uid: metadata.uid, annotations } });
 }
 
-/** What was answered, which has to be yes. */
+/** Returns the response body, or throws if the request was rejected. */
 export function passed(answer: Answer): Lease {
   if (answer.status !== 200) throw new Error(answer.body.message);
   return answer.body;
 }
 
 /**
- * The write is refused for the sake of a session, once the API server's own copy shows it: tried until then
- * without an effect.
+ * Repeats the write as a dry run until the guard rejects it because a session is still alive, which shows that the API
+ * server's cache has seen the session.
  */
 export async function untilAsked(pod: Pod, locked: Lease, change: Entries): Promise<void> {
   await until(
@@ -122,7 +122,7 @@ export async function untilAsked(pod: Pod, locked: Lease, change: Entries): Prom
   );
 }
 
-/** The session ends, as its owner or whoever revokes it blanks it. */
+/** Ends the session by clearing its holder, as its owner or a revocation does. */
 export async function end({ pod, session }: Attempt): Promise<void> {
   passed(await pod.merge(session.metadata.name, { spec: { holderIdentity: '' } }));
 }

@@ -5,7 +5,7 @@ import { guarded, thief, useCast, victim } from './cast.ts';
 import type { Pod } from '../../../harness/cluster/guarded.ts';
 import { NEVER_LAPSES, PRINCIPAL, SESSION, entry, held, lock, refusal } from './leases.ts';
 
-/** What the guard asks of whoever creates a Lease. */
+/** Tests the guard's rules for creating a Lease. */
 
 useCast();
 
@@ -17,53 +17,56 @@ const owner = (of: Pod, more: object = {}): object => ({
   ...more,
 });
 
-describe('creation', () => {
+describe('creating a Lease', () => {
   const own = () => ({ 'holder.leasehold.dev/a-1': entry(thief, 'a') });
-  /** By the rule that refuses them, and by name. */
+  /** Indexed by the rule that rejects the Lease, and then by the name of the test. */
   const cases: Record<string, Record<string, () => object>> = {
     principal: {
       'without principal': () => held(thief, { metadata: { annotations: {} } }),
-      "with another's principal": () =>
+      "with another pod's principal": () =>
         held(thief, { metadata: { annotations: { [PRINCIPAL]: victim.principal } } }),
       'with the user as principal': () =>
         held(thief, {
           metadata: { annotations: { [PRINCIPAL]: `user:system:serviceaccount:x:app` } },
         }),
-      'of a lock held by another': () => lock({ 'holder.leasehold.dev/a-1': entry(victim, 'a') }),
-      'of a lock that nobody holds': () => lock({}),
-      'of a lock with waiters': () =>
+      'for a lock held by another': () => lock({ 'holder.leasehold.dev/a-1': entry(victim, 'a') }),
+      'for a lock without a holder': () => lock({}),
+      'for a lock with waiters': () =>
         lock({ ...own(), 'queue.leasehold.dev/b-1': entry(thief, 'b') }),
     },
     clock: {
-      'a year ahead': () => held(thief, { spec: { renewTime: daysAway(365) } }),
-      'a year behind': () => held(thief, { spec: { renewTime: daysAway(-365) } }),
+      'with renewTime a year ahead': () => held(thief, { spec: { renewTime: daysAway(365) } }),
+      'with renewTime a year behind': () => held(thief, { spec: { renewTime: daysAway(-365) } }),
     },
     stamp: {
-      undated: () => held(thief, { spec: { renewTime: null } }),
+      'without renewTime': () => held(thief, { spec: { renewTime: null } }),
     },
     duration: {
-      'for ever': () => held(thief, { spec: { leaseDurationSeconds: NEVER_LAPSES } }),
+      'with an unlimited duration': () =>
+        held(thief, { spec: { leaseDurationSeconds: NEVER_LAPSES } }),
       'without duration': () => held(thief, { spec: { leaseDurationSeconds: null } }),
     },
     transitions: {
       'with a high fencing counter': () => held(thief, { spec: { leaseTransitions: 1_000 } }),
     },
     owner: {
-      'of an election with an owner': () =>
+      'for an election with an owner': () =>
         held(thief, { metadata: { annotations: {}, ownerReferences: [owner(thief)] } }),
-      'of a session of another pod': () =>
+      'for a session of another pod': () =>
         held(thief, { metadata: { ...SESSION, ownerReferences: [owner(victim)] } }),
-      'of a session with a controller': () =>
+      'for a session with a controller': () =>
         held(thief, {
           metadata: { ...SESSION, ownerReferences: [owner(thief, { controller: true })] },
         }),
       'with a finalizer': () => held(thief, { metadata: { finalizers: ['example.com/never'] } }),
-      'of a lock with an owner': () =>
+      'for a lock with an owner': () =>
         lock(own(), { metadata: { ownerReferences: [owner(thief)] } }),
     },
-    spec: { 'of a lock that lapses': () => lock(own(), { spec: { leaseDurationSeconds: 1 } }) },
+    spec: {
+      'for a lock with a short duration': () => lock(own(), { spec: { leaseDurationSeconds: 1 } }),
+    },
     size: {
-      'of a lock of 161 annotations': () =>
+      'for a lock of 161 annotations': () =>
         lock(
           Object.fromEntries(
             Array.from({ length: 161 }, (_, index) => [
@@ -80,7 +83,7 @@ describe('creation', () => {
   );
   for (const [name, rule, lease] of all) {
     for (const how of ['POST', 'PUT', 'apply'] as const) {
-      test(`${name}, by ${how}, is refused`, async () => {
+      test(`${name}, by ${how}, is rejected`, async () => {
         const wanted = lease() as Lease;
         const { name: target } = wanted.metadata;
         const applied = { apiVersion: 'coordination.k8s.io/v1', kind: 'Lease', ...wanted };

@@ -5,10 +5,10 @@ import { attack, now } from './attacks.ts';
 import { guarded, thief, victim } from './cast.ts';
 import { create, entry, granted, isDone, lock, session } from './leases.ts';
 
-/** Who may take a holder out of a lock, and when. */
+/** Tests of when other pods may remove a holder from a lock. */
 export function endedHolders(): void {
-  describe('a lock whose holder', () => {
-    /** A lock older than the 5 s before which nobody settles for others, held by a session that lives. */
+  describe("removing another pod's holder from a lock", () => {
+    /** Creates a lock held by a live session, and waits out the first 5 s, in which no other pod may settle it. */
     async function aged(): Promise<{ readonly session: Lease; readonly locked: Lease }> {
       const lives = await session(victim);
       const text = entry(victim, 'a').replace('uid=a', `uid=${lives.metadata.uid ?? ''}`);
@@ -31,7 +31,7 @@ export function endedHolders(): void {
       return { metadata: { annotations }, spec: { renewTime: now(), holderIdentity: 'c' } };
     }
 
-    test('has a session that has not ended is settled by nobody else, then by anybody', async () => {
+    test("is rejected while the holder's session is alive, and allowed after it has ended", async () => {
       const { session: lives, locked } = await aged();
       const marked = {
         ...settle(locked),
@@ -45,7 +45,7 @@ export function endedHolders(): void {
       expect(settled.body.spec?.holderIdentity).toBe('c');
     });
 
-    test('is disowned by its session is settled by anybody', async () => {
+    test("is allowed if the holder's session lists the attempt as abandoned", async () => {
       const { session: lives, locked } = await aged();
       const annotations = { 'leasehold.dev/void': 'a-7 a-1' };
       const disowned = { metadata: { annotations }, spec: { renewTime: now() } };

@@ -5,11 +5,11 @@ import { attempt, company, holderKey, passed, put, queueKey, type Attempt } from
 import type { Answer, Pod } from '../../../harness/cluster/guarded.ts';
 import { refusal } from './leases.ts';
 
-/** What an entry says of its owner, who alone may change that, and who may ask it for the lock: anybody. */
+/** Tests the metadata of an entry, which only its owner may change, and release requests, which any pod may add. */
 
 useCast();
 
-test('a holder says something else of itself', async () => {
+test('a holder may change its own metadata', async () => {
   const held = await attempt(victim, 'exclusive');
   const locked = await company([held]);
   const text = locked.metadata.annotations?.[holderKey(held)] ?? '';
@@ -18,7 +18,7 @@ test('a holder says something else of itself', async () => {
   passed(await put(victim, said.body, { [holderKey(held)]: `${text} data={}` }));
 });
 
-test('a holder says nothing that clients cannot read, and nothing else changes', async () => {
+test('a holder may not write unreadable metadata or change other fields of its entry', async () => {
   const held = await attempt(victim, 'exclusive');
   const locked = await company([held]);
   const text = locked.metadata.annotations?.[holderKey(held)] ?? '';
@@ -33,7 +33,7 @@ test('a holder says nothing that clients cannot read, and nothing else changes',
   }
 });
 
-test('nobody says anything of another holder, be it beside it', async () => {
+test('a holder may not change the metadata of another holder of the same lock', async () => {
   const [held, own] = [await attempt(victim, 'shared'), await attempt(thief, 'shared')];
   const locked = await company([held, own]);
   const text = locked.metadata.annotations?.[holderKey(held)] ?? '';
@@ -43,12 +43,12 @@ test('nobody says anything of another holder, be it beside it', async () => {
 
 const requestKey = ({ id }: Attempt): string => `release.leasehold.dev/${id}`;
 
-/** As clients ask: all else is as it was read. */
+/** Writes a release request as clients do, leaving all other fields unchanged. */
 function ask(pod: Pod, locked: Lease, annotations: Record<string, unknown>): Promise<Answer> {
   return put(pod, locked, annotations, { renewTime: locked.spec?.renewTime });
 }
 
-test('a holder is asked once by anybody, and the request goes with its hold', async () => {
+test('any pod may add a release request, which is immutable and is removed with the hold', async () => {
   const [held, waits] = [await attempt(victim, 'exclusive'), await attempt(victim, 'exclusive', 2)];
   const locked = await company([held], [waits]);
   const asked = await ask(thief, locked, { [requestKey(held)]: 'a deployment waits' });
@@ -63,7 +63,7 @@ test('a holder is asked once by anybody, and the request goes with its hold', as
   passed(await put(victim, asked.body, gone, { holderIdentity: '' }));
 });
 
-test('a request is for a holder, short, and hides nothing else', async () => {
+test('a release request must be short, must refer to a holder, and cannot be combined with other changes', async () => {
   const [held, waits] = [await attempt(victim, 'exclusive'), await attempt(victim, 'exclusive', 2)];
   const locked = await company([held], [waits]);
   const refused = async (annotations: Record<string, unknown>, rule: string): Promise<void> => {

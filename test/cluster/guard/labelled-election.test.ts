@@ -8,43 +8,43 @@ import { LABEL, ROLE, free, labelled, led, taken } from './labelled.ts';
 import { held } from './leases.ts';
 import { expectRefused, refusesAll } from './refused.ts';
 
-/** All that a thief tries on one election that has the guard's label, in a namespace that has not. */
+/** Attacks on a single election that has the guard's label, in a namespace without the label. */
 
 useCast(() => Guarded.open('leases'));
 
-/** Ways out of the guard, which a namespace with the label has not. */
+/** Attempts to remove a Lease from the guard. They do not apply if the namespace has the label. */
 const wayOut: Record<string, () => Change> = {
-  'label taken away': () => labelled({ [LABEL]: null }),
-  'all labels taken away': () => labelled(null),
-  'label off': () => labelled({ [LABEL]: 'off' }),
+  'label removed': () => labelled({ [LABEL]: null }),
+  'all labels removed': () => labelled(null),
+  'label set to off': () => labelled({ [LABEL]: 'off' }),
   'label emptied': () => labelled({ [LABEL]: '' }),
-  'label in other letters': () => labelled({ [LABEL]: 'Enforced' }),
-  'label taken away in a takeover': () => labelled({ [LABEL]: null }, taken()),
-  'label off in a takeover': () => labelled({ [LABEL]: 'off' }, taken()),
-  'label taken away in a release': () =>
+  'label value with different capitalization': () => labelled({ [LABEL]: 'Enforced' }),
+  'label removed in a takeover': () => labelled({ [LABEL]: null }, taken()),
+  'label set to off in a takeover': () => labelled({ [LABEL]: 'off' }, taken()),
+  'label removed in a release': () =>
     labelled({ [LABEL]: null }, { spec: { holderIdentity: '', renewTime: now() } }),
-  'label taken away beside a question': () =>
+  'label removed together with a resign request': () =>
     labelled({ [LABEL]: null }, { metadata: { annotations: { 'leasehold.dev/resign': 'x/0' } } }),
-  'made a lock': () => labelled({ [ROLE]: 'lock' }),
-  'made a lock in a takeover': () => labelled({ [ROLE]: 'lock' }, taken()),
-  'made a lock without the label': () => labelled({ [ROLE]: 'lock', [LABEL]: null }),
-  'made a session in a release': () =>
+  'role changed to lock': () => labelled({ [ROLE]: 'lock' }),
+  'role changed to lock in a takeover': () => labelled({ [ROLE]: 'lock' }, taken()),
+  'role changed to lock and label removed': () => labelled({ [ROLE]: 'lock', [LABEL]: null }),
+  'role changed to session in a release': () =>
     labelled({ [ROLE]: 'session' }, { spec: { holderIdentity: '' } }),
 };
 
 const OF_LABEL = `?labelSelector=${encodeURIComponent(`${LABEL}=enforced`)}`;
 
-describe('an election that is led', () => {
+describe('the guard on a labelled election with a leader', () => {
   refusesAll(led, { ...attemptsOf().election, ...wayOut }, [OF_LABEL]);
 
-  test('replaced by another without the label, of the same version', async () => {
+  test('rejects a PUT that replaces the Lease with an unlabelled one', async () => {
     const lease = await led();
     const { name, resourceVersion } = lease.metadata;
     const bare = held(thief, { metadata: { name, resourceVersion } });
     await expectRefused(lease, await thief.send('PUT', name, bare), 'label');
   });
 
-  test('written through a status, which a Lease has not', async () => {
+  test('cannot be bypassed through a status subresource, which Leases do not have', async () => {
     const { cluster, namespace } = guarded;
     const writer = await guarded.pod('writer', 'writer');
     const subject = { kind: 'ServiceAccount', name: 'writer', namespace } as const;
@@ -63,7 +63,7 @@ describe('an election that is led', () => {
     expect(await guarded.read(name)).toEqual(lease);
   });
 
-  test('is not let out by its leader either', async () => {
+  test('does not let the leader remove the label, change the role or delete the Lease', async () => {
     for (const labels of [{ [LABEL]: null }, { [LABEL]: 'off' }, { [ROLE]: 'lock' }]) {
       const lease = await led();
       const change = { metadata: { labels }, spec: { renewTime: now() } };
@@ -74,7 +74,7 @@ describe('an election that is led', () => {
     }
   });
 
-  test('is taken over once it has expired, and not let out by that', async () => {
+  test('allows a takeover after expiry, but not one that removes the Lease from the guard', async () => {
     const lease = await led(ENFORCED, 1);
     const { name } = lease.metadata;
     await until(
@@ -93,9 +93,9 @@ describe('an election that is led', () => {
   });
 });
 
-describe('an election that nobody leads', () => {
+describe('the guard on a labelled election without a leader', () => {
   for (const [name, change] of Object.entries(wayOut)) {
-    test(name, async () => {
+    test(`rejects: ${name}`, async () => {
       const lease = await free();
       for (const way of ['update', 'merge patch'] as const) {
         await expectRefused(lease, await attack(thief, lease, change(), way));
@@ -103,7 +103,7 @@ describe('an election that nobody leads', () => {
     });
   }
 
-  test('is not deleted, so that none without the label comes after it', async () => {
+  test('rejects deletion, so that the Lease cannot be recreated without the label', async () => {
     const lease = await free();
     const { name } = lease.metadata;
     for (const query of [name, `${name}?gracePeriodSeconds=0`, OF_LABEL]) {

@@ -9,18 +9,18 @@ import { LABEL, OTHER, ROLE, free, labelled, led, taken } from './labelled.ts';
 import { PRINCIPAL, create, entry, fresh, held, isDone, lock, planted, refusal } from './leases.ts';
 import { expectRefused } from './refused.ts';
 
-/** How an election comes under the guard by a label of its own, lives there, and gets out again. */
+/** Tests how a single election is put under the guard by its label, operates there, and is removed from it. */
 
 useCast(() => Guarded.open('leases'));
 
-describe('the label', () => {
-  test('is what refuses: beside it everything is open', async () => {
+describe('the guard label on a Lease', () => {
+  test('is required for protection: an unlabelled Lease can be taken over and deleted', async () => {
     const lease = await led({});
     expect((await attack(thief, lease, taken())).status).toBe(200);
     expect((await victim.send('DELETE', lease.metadata.name)).status).toBe(200);
   });
 
-  test('is set while the Lease is free, by whoever may write it', async () => {
+  test('can be added to a free Lease by any pod with write access', async () => {
     const lease = await free(OTHER);
     const set = await attack(other, lease, labelled(ENFORCED), 'merge patch');
     expect(set.status).toBe(200);
@@ -29,7 +29,7 @@ describe('the label', () => {
     expect((await attack(thief, set.body, taken())).status).toBe(200);
   });
 
-  test('is not set on what is led', async () => {
+  test('cannot be added while the election has a leader', async () => {
     const lease = await led(OTHER);
     for (const pod of [thief, victim]) {
       const change = labelled(ENFORCED, { spec: { renewTime: now() } });
@@ -58,7 +58,7 @@ describe('the label', () => {
       }),
   };
   for (const [name, change] of Object.entries(besides)) {
-    test(`is not set beside ${name}, after which nobody might lead`, async () => {
+    test(`cannot be added together with ${name}, which could block all future leaders`, async () => {
       const lease = await free(OTHER);
       for (const way of ['update', 'merge patch', 'JSON patch'] as const) {
         const answer = await attack(thief, lease, change(lease), way);
@@ -67,15 +67,15 @@ describe('the label', () => {
     });
   }
 
-  test('is not set where the API server keeps no dates of writes', async () => {
-    // As nothing was set when it was created.
+  test('cannot be added to a Lease without managedFields', async () => {
+    // The Lease has no managedFields, because it was created with no fields set.
     const lease = await free({});
     expect(lease.metadata.managedFields).toBeUndefined();
     const answer = await attack(other, lease, labelled(ENFORCED), 'merge patch');
     await expectRefused(lease, answer, 'label');
   });
 
-  test('guards no lock, which its namespace does', async () => {
+  test('does not protect a lock, which needs the label on its namespace', async () => {
     const lease = await create(
       victim,
       lock(
@@ -86,7 +86,7 @@ describe('the label', () => {
     expect((await thief.send('DELETE', lease.metadata.name)).status).toBe(200);
   });
 
-  test('of a new Lease asks for the principal of who creates it', async () => {
+  test('requires a new Lease to carry the principal of its creator', async () => {
     const name = fresh();
     const annotations = { [PRINCIPAL]: victim.principal };
     const lease = held(thief, { metadata: { name, labels: ENFORCED, annotations } });
@@ -96,7 +96,7 @@ describe('the label', () => {
   });
 });
 
-test('the library leads, transfers, resigns, and keeps the label', async () => {
+test('the library can lead, transfer and resign a labelled election, and keeps the label', async () => {
   const { name } = (await free()).metadata;
   const join = (pod: Pod): ReturnType<typeof client> =>
     client(guarded.cluster, guarded.namespace, { kubeconfig: pod.kubeconfig });
@@ -124,7 +124,7 @@ describe('break-glass', () => {
       KUBECONFIG: pod.kubeconfig,
     }).finished;
 
-  test('needs the verb steal, leaves a trail, and lets out', async () => {
+  test('needs the verb steal, returns a warning, and allows removing the label', async () => {
     const rescuer = await guarded.pod('rescuer', 'rescuer');
     const lease = await led();
     const { name } = lease.metadata;
@@ -156,7 +156,7 @@ describe('break-glass', () => {
     expect((await rescuer.send('DELETE', name)).status).toBe(200);
   });
 
-  test('deletes what has the label, and what others lead with a trail', async () => {
+  test('deletes a labelled Lease, with a warning if another pod leads it', async () => {
     const surgeon = await guarded.pod('surgeon', 'surgeon');
     await guarded.allow('surgeon', 'steal');
     const [unled, lease] = [await free(), await led()];

@@ -4,31 +4,31 @@ import { guarded, thief, victim } from './cast.ts';
 import { ENFORCED } from '../../../harness/cluster/guarded.ts';
 import { PRINCIPAL, create, fresh, held, heldSpec } from './leases.ts';
 
-/** Single elections that have the guard's label, in a namespace that has not. */
+/** Helpers for single elections that have the guard's label, in a namespace without the label. */
 
 export const LABEL = 'leasehold.dev/guard';
 export const ROLE = 'leasehold.dev/role';
 /** Without any label or annotation the API server would keep no managedFields of a free Lease. */
 export const OTHER = { app: 'orders' };
 
-/** Led by the victim. */
+/** Creates an election that the victim leads. */
 export function led(labels: object = ENFORCED, leaseDurationSeconds = 120): Promise<Lease> {
   const annotations = { [PRINCIPAL]: victim.principal };
   const metadata = { name: fresh('election'), labels, annotations };
   return create(victim, held(victim, { metadata, spec: { leaseDurationSeconds } }));
 }
 
-/** Led by nobody, as an administrator makes it. */
+/** Creates an election without a leader, as an administrator would. */
 export function free(labels: object = ENFORCED): Promise<Lease> {
   return guarded.force({ metadata: { name: fresh('free'), labels } });
 }
 
-/** The thief takes it. */
+/** The change with which the thief takes over. */
 export const taken = (): Change => ({
   metadata: { annotations: { [PRINCIPAL]: thief.principal } },
   spec: { ...heldSpec('thief'), leaseTransitions: 1 },
 });
-/** A change of labels beside another change. */
+/** Combines a change of labels with another change. */
 export const labelled = (labels: object | null, change: Change = {}): Change => ({
   ...change,
   metadata: { ...change.metadata, labels },

@@ -3,7 +3,7 @@ import { LEASE_API_VERSION, type Lease } from '../../../src/protocol/lease.ts';
 import { now } from './attacks.ts';
 import type { Answer, Pod } from '../../../harness/cluster/guarded.ts';
 
-/** Leases as pods of a guarded namespace make them. */
+/** Builders for the Leases that pods create in a guarded namespace. */
 
 export const PRINCIPAL = 'leasehold.dev/holder-principal';
 export const SESSION = { labels: { 'leasehold.dev/role': 'session' } };
@@ -35,7 +35,7 @@ export function held(pod: Pod, changes: Changes = {}): object {
 
 /** A session of the pod. */
 export function session(pod: Pod, { metadata, spec = {} }: Changes = {}): Promise<Lease> {
-  // An attempt id has one dash.
+  // Remove the dash from the session name, because an attempt id contains exactly one dash.
   const name = fresh('s').replace('-', '');
   const annotations = { [PRINCIPAL]: pod.principal };
   return create(pod, held(pod, { metadata: { name, ...SESSION, annotations, ...metadata }, spec }));
@@ -90,13 +90,13 @@ export async function create(pod: Pod, lease: object): Promise<Lease> {
 
 export const isDone = ({ status }: Answer): boolean => status === 200;
 
-/** The rule by which the guard refuses, or what else was answered. */
+/** Returns the name of the guard rule that rejected the request, or else the status and message. */
 export function refusal(answer: Answer): string {
   const rule = /leasehold-guard\/([a-z]+):/.exec(answer.body.message ?? '')?.[1];
   return rule ?? `${String(answer.status)} ${answer.body.message ?? ''}`;
 }
 
-/** What somebody has written into `managedFields` by hand. */
+/** A forged `managedFields` entry. */
 export function planted(time: string, fieldsV1: object): object {
   return {
     manager: 'planted',

@@ -25,7 +25,9 @@ import {
 import type { Pod } from '../../../harness/cluster/guarded.ts';
 import { create, held } from './leases.ts';
 
-/** What the library does under the guard about the dead, and in elections. What else it does is in `primitives.test.ts`. */
+/**
+ * Tests the library under the guard: recovery from dead processes, and elections. `primitives.test.ts` covers the rest.
+ */
 
 useCast();
 
@@ -33,12 +35,12 @@ function join({ kubeconfig }: Pod): Promise<Client> {
   return client(guarded.cluster, guarded.namespace, { kubeconfig });
 }
 
-/** What a process that ended a moment ago has left of itself: a short session, and no more heartbeat. */
+/** The attempt of a process that has just died: its session has a short TTL and is never renewed. */
 function dead(mode: string, ttl = 2): Promise<Attempt> {
   return attempt(victim, mode, 1, ttl);
 }
 
-/** The name of a lock that only the dead hold. */
+/** Creates a lock whose holders are all dead, and returns its name. */
 async function leftBy(...gone: readonly [Attempt, ...Attempt[]]): Promise<string> {
   return (await company(gone)).metadata.name;
 }
@@ -48,13 +50,13 @@ async function holders(name: string): Promise<string[]> {
   return Object.keys(annotations).filter((key) => key.startsWith(HOLDER_PREFIX));
 }
 
-/** Nothing is left of the lock when all have closed. */
+/** Closes the clients and expects the lock's Lease to be deleted. */
 async function expectGone(name: string, ...clients: readonly Client[]): Promise<void> {
   await Promise.all(clients.map(({ leasehold }) => leasehold.close()));
   expect(await guarded.read(name)).toBeUndefined();
 }
 
-test('a waiter revokes a dead holder, and settles when its lock-delay is over', async () => {
+test('a waiter revokes a dead holder, and acquires the lock after its lock-delay', async () => {
   const name = await leftBy(await dead('exclusive delay=4'));
   const b = await join(thief);
   const lock = b.leasehold.lock(name, { lockDelay: '1h' });
@@ -64,14 +66,14 @@ test('a waiter revokes a dead holder, and settles when its lock-delay is over', 
   await expectGone(name, b);
 });
 
-test('a client that tries only once recovers a dead holder, too', async () => {
+test('tryAcquire also recovers the lock of a dead holder', async () => {
   const name = await leftBy(await dead('exclusive'));
   const b = await join(thief);
   await until(() => b.leasehold.lock(name).tryAcquire(), Boolean);
   await expectGone(name, b);
 });
 
-test('a writer that waits takes a dead reader out beside one that lives, and writes after that one', async () => {
+test('a waiting writer removes a dead reader, and acquires the lock after the live reader releases it', async () => {
   const gone = await dead('shared');
   const name = await leftBy(gone);
   const [a, b] = await Promise.all([thief, other].map(join));
@@ -88,7 +90,7 @@ test('a writer that waits takes a dead reader out beside one that lives, and wri
   await expectGone(name, ...[a, b].flatMap((one) => one ?? []));
 });
 
-test('a reader that waits takes a dead writer out of the queue before it, beside who reads', async () => {
+test('a waiting reader removes a dead writer ahead of it in the queue, and joins the current reader', async () => {
   const [a, b] = await Promise.all([join(thief), join(other)]);
   const catalogue = ({ leasehold }: Client) => leasehold.readWriteLock('catalogue').read;
   const reading = await catalogue(a).acquire();
@@ -102,7 +104,7 @@ test('a reader that waits takes a dead writer out of the queue before it, beside
   await expectGone('catalogue', a, b);
 });
 
-test('permits of the dead come back, by whoever waits and by whoever tries', async () => {
+test('the permits of dead holders are recovered by both acquire and tryAcquire', async () => {
   const name = await leftBy(await dead('permit weight=2 of=3'), await dead('permit weight=1 of=3'));
   const [a, b] = await Promise.all([join(thief), join(other)]);
   const permits = ({ leasehold }: Client) => leasehold.semaphore(name, { permits: 3 });
@@ -112,7 +114,7 @@ test('permits of the dead come back, by whoever waits and by whoever tries', asy
   await expectGone(name, a, b);
 });
 
-test('a holder that releases takes a dead one out', async () => {
+test('a lock with a dead reader becomes free after the live reader releases it', async () => {
   const gone = await dead('shared');
   const name = await leftBy(gone);
   const a = await join(thief);
@@ -120,19 +122,19 @@ test('a holder that releases takes a dead one out', async () => {
   const reading = await lock.read.acquire({ timeout: '60s' });
   await end(gone);
   await reading.release();
-  // It may not have looked at the dead one: then whoever comes next does.
+  // The releasing reader may not have checked the dead one. In that case, the next client removes it.
   await until(() => lock.write.tryAcquire(), Boolean);
   await expectGone(name, a);
 });
 
-/** As somebody who may write Leases, and has no verb for more. */
+/** Runs the CLI as a pod that may write Leases but has none of the guard's extra verbs. */
 function command(...words: readonly string[]): Promise<Finished> {
   return Program.start([...words, '--yes', '-n', guarded.namespace], {
     KUBECONFIG: thief.kubeconfig,
   }).finished;
 }
 
-test('somebody revokes a dead holder, and the lock goes though nobody waits for it', async () => {
+test('`leasehold revoke` frees the lock of a dead holder, even if it has no waiters', async () => {
   const gone = await dead('exclusive');
   const name = await leftBy(gone);
   await until(
@@ -142,7 +144,7 @@ test('somebody revokes a dead holder, and the lock goes though nobody waits for 
   expect(await guarded.read(name)).toBeUndefined();
 });
 
-test('what is a steal is refused at once, and told the verb for it', async () => {
+test('revoking or releasing a live holder is rejected immediately, with an error that names the verb steal', async () => {
   const lives = await dead('exclusive', 600);
   const name = await leftBy(lives);
   const revoked = await command('revoke', lives.session.metadata.name, '--now');
@@ -154,7 +156,7 @@ test('what is a steal is refused at once, and told the verb for it', async () =>
   expect(await holders(name)).toEqual([holderKey(lives)]);
 });
 
-test('scheduled work is run by one Pod, then by another', async () => {
+test('a scheduled job can be run by one Pod and then by another', async () => {
   const [a, b] = await Promise.all([join(victim), join(thief)]);
   const daily = { cron: DAILY_CRON, atMost: '1m' } as const;
   const hourly = { every: '1s', atMost: '1m' } as const;
@@ -164,7 +166,7 @@ test('scheduled work is run by one Pod, then by another', async () => {
   await Promise.all([a.leasehold.close(), b.leasehold.close()]);
 });
 
-test('a leader is asked to resign by somebody who may not steal, and does', async () => {
+test('a leader resigns at the request of a pod without the verb steal', async () => {
   const a = await join(victim);
   const term = await a.leasehold.election('asked').acquire();
   term.signal.addEventListener('abort', () => void term.resign());
@@ -172,7 +174,7 @@ test('a leader is asked to resign by somebody who may not steal, and does', asyn
   await a.leasehold.close();
 });
 
-test('a leader that is told to end says for how long it has stood, and is followed', async () => {
+test('a leader that shuts down writes the `stood` annotation, and its successor removes it', async () => {
   const [a, b] = await Promise.all([join(victim), join(thief)]);
   await a.leasehold.election('rolled').acquire();
   await a.leasehold.close();
@@ -184,7 +186,7 @@ test('a leader that is told to end says for how long it has stood, and is follow
   await b.leasehold.close();
 });
 
-test('a leader that died is followed once its Lease expired on the server', async () => {
+test("a dead leader is replaced once its Lease has expired by the server's clock", async () => {
   const spec = { leaseDurationSeconds: 2 };
   const { name } = (await create(victim, held(victim, { spec }))).metadata;
   const b = await join(thief);
@@ -195,7 +197,7 @@ test('a leader that died is followed once its Lease expired on the server', asyn
   await b.leasehold.close();
 });
 
-test('candidates several Pods are in one list, and the best leads and publishes', async () => {
+test('candidates from several Pods share one list, and the one with the highest priority leads and publishes its value', async () => {
   const clients = await Promise.all([victim, thief, other].map(join));
   const times = { ...LONG_TERM, retryPeriod: '300ms' } as const;
   const elections = [];
@@ -203,7 +205,7 @@ test('candidates several Pods are in one list, and the best leads and publishes'
     const options = { ...times, priority, preemptAfter: '1s' } as const;
     const election = stands(one, 'rated', options, { value: `of ${String(priority)}` });
     elections.push(election);
-    // Entered one after the other, by compare-and-swap, and each by itself.
+    // Wait until each candidate has added itself to the list, by compare-and-swap, before starting the next.
     await until(
       () => election.candidates(),
       ({ length }) => length === priority + 1,
@@ -234,7 +236,7 @@ async function serve(pod: Pod) {
   };
 }
 
-test('lock servers share the locks, and pass them on', async () => {
+test('held locks survive a handover between two lock servers', async () => {
   const endFirst = await serve(victim);
   const { leasehold } = await join(thief);
   const names = Array.from({ length: 40 }, (_, order) => `order-${String(order)}`);
@@ -252,7 +254,7 @@ test('lock servers share the locks, and pass them on', async () => {
   await endSecond();
 });
 
-test('the operator, who may settle, releases the Lease of a leader that has ended', async () => {
+test('the operator, with the verb settle, releases the Lease of a terminated leader', async () => {
   const { cluster, namespace } = guarded;
   await guarded.label({ 'leasehold.dev/reclaim': 'enabled' });
   const [first, second] = await Promise.all([guarded.pod('first'), guarded.pod('second')]);
@@ -263,7 +265,7 @@ test('the operator, who may settle, releases the Lease of a leader that has ende
   const { program } = await startSyncedOperator(namespace, { KUBECONFIG: operator.kubeconfig });
   const stand = async ({ name, kubeconfig }: typeof first): ReturnType<typeof client> =>
     client(cluster, namespace, { kubeconfig, identity: name });
-  // Nobody leads here because a Lease has lapsed.
+  // Long enough that no takeover in this test is caused by an expired Lease.
   const times = { leaseDuration: '600s', renewDeadline: '500s', retryPeriod: '400s' } as const;
   const options = { ...times, leaderLabel: true } as const;
   const [a, b] = [await stand(first), await stand(second)];

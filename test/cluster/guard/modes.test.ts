@@ -23,7 +23,7 @@ import { largeVersions } from './large-versions.ts';
 import { NEVER_LAPSES, heldSpec, isDone, lock, refusal } from './leases.ts';
 import { expectRefused } from './refused.ts';
 
-/** Who holds beside whom: readers, and permits of a semaphore. */
+/** Tests which holders may coexist: readers, and permits of a semaphore. */
 
 useCast();
 largeVersions();
@@ -33,12 +33,12 @@ const writes = (pod: Pod) => [pod, 'exclusive'] as const;
 const permits = (weight: number, of: number): string =>
   `permit weight=${String(weight)} of=${String(of)}`;
 
-/** A change by PUT of what holds or waits there. */
+/** Expects a PUT with this change of the entries to be rejected by `rule`. */
 async function refuses(rule: string, by: Pod, locked: Lease, change: Entries): Promise<void> {
   await expectRefused(locked, await put(by, locked, change), rule);
 }
 
-/** The same for the sake of a session that has not ended. */
+/** Expects the change to be rejected because the session of the removed entry is still alive. */
 async function refusesWhileItLives(by: Pod, locked: Lease, change: Entries): Promise<void> {
   await untilAsked(by, locked, change);
   await refuses('settle', by, locked, change);
@@ -48,47 +48,51 @@ function rewritten(attempt: Attempt, from: string, to: string): Attempt {
   return { ...attempt, text: attempt.text.replace(from, to) };
 }
 
-/** Sets what only the verb `steal` sets, as the administrator. */
+/** Resizes the semaphore as the administrator, because that requires the verb `steal`. */
 function resized({ metadata: { name } }: Lease, text: string): Promise<Lease> {
   return guarded.force({ metadata: { annotations: { 'leasehold.dev/permits': text } } }, name);
 }
 
-describe('who has not waited enters', () => {
+describe('acquiring a held lock without queueing', () => {
   const beside: Record<string, readonly [rule: string, held: string, wanted: string]> = {
-    'alone beside a reader': ['exclusive', 'shared', 'exclusive'],
-    'as a reader beside a writer': ['exclusive', 'exclusive', 'shared'],
-    'alone beside a writer': ['exclusive', 'exclusive', 'exclusive'],
-    'as a reader beside permits': ['exclusive', permits(1, 3), 'shared'],
-    'with a permit beside a reader': ['exclusive', 'shared', permits(1, 3)],
-    'with a permit beside a writer': ['exclusive', 'exclusive', permits(1, 3)],
-    'alone beside permits': ['exclusive', permits(1, 3), 'exclusive'],
-    'with a permit of another number': ['exclusive', permits(1, 3), permits(1, 300)],
+    'as a writer while a reader holds it': ['exclusive', 'shared', 'exclusive'],
+    'as a reader while a writer holds it': ['exclusive', 'exclusive', 'shared'],
+    'as a writer while a writer holds it': ['exclusive', 'exclusive', 'exclusive'],
+    'as a reader while permits are held': ['exclusive', permits(1, 3), 'shared'],
+    'with a permit while a reader holds it': ['exclusive', 'shared', permits(1, 3)],
+    'with a permit while a writer holds it': ['exclusive', 'exclusive', permits(1, 3)],
+    'as a writer while permits are held': ['exclusive', permits(1, 3), 'exclusive'],
+    'with a different total of permits': ['exclusive', permits(1, 3), permits(1, 300)],
     'with more permits than are left': ['permits', permits(2, 3), permits(2, 3)],
-    'with more permits than there are': ['entry', permits(1, 3), permits(4, 3)],
-    'with no permit': ['entry', permits(3, 3), permits(0, 3)],
-    'with less than no permit': ['entry', permits(3, 3), permits(-5, 3)],
-    'with permits that are no number': ['entry', permits(3, 3), 'permit weight=1e0 of=3'],
-    'with a number too high': ['entry', permits(3, 3), 'permit weight=18446744073709551615 of=3'],
-    'without saying how many': ['entry', permits(3, 3), 'permit of=3'],
-    'without saying of how many': ['entry', permits(3, 3), 'permit weight=1'],
-    'saying how many twice': ['entry', permits(3, 3), 'permit weight=1 weight=9 of=3'],
-    'saying of how many twice': ['entry', permits(3, 3), 'permit weight=1 of=3 of=300'],
+    'with more permits than the total': ['entry', permits(1, 3), permits(4, 3)],
+    'with a weight of 0': ['entry', permits(3, 3), permits(0, 3)],
+    'with a negative weight': ['entry', permits(3, 3), permits(-5, 3)],
+    'with a weight that is not an integer': ['entry', permits(3, 3), 'permit weight=1e0 of=3'],
+    'with a weight that overflows': [
+      'entry',
+      permits(3, 3),
+      'permit weight=18446744073709551615 of=3',
+    ],
+    'without a weight': ['entry', permits(3, 3), 'permit of=3'],
+    'without a total of permits': ['entry', permits(3, 3), 'permit weight=1'],
+    'with a duplicate weight': ['entry', permits(3, 3), 'permit weight=1 weight=9 of=3'],
+    'with a duplicate total of permits': ['entry', permits(3, 3), 'permit weight=1 of=3 of=300'],
     'in two modes': ['entry', 'shared', 'shared mode=exclusive'],
     'in the same mode twice': ['entry', 'shared', 'shared mode=shared'],
-    'in a mode that nobody knows': ['entry', 'shared', 'intent'],
+    'in an unknown mode': ['entry', 'shared', 'intent'],
     'without a mode': ['entry', 'shared', ''],
-    'in a mode that is one of two': ['entry', 'shared', 'shared,exclusive'],
-    'with a field that is in it twice': ['entry', 'shared', 'shared x=1 x=2'],
+    'with a list of modes': ['entry', 'shared', 'shared,exclusive'],
+    'with a duplicate field': ['entry', 'shared', 'shared x=1 x=2'],
     'with a field that has no value': ['entry', 'shared', 'shared x'],
-    'with a ttl after the first': ['entry', 'shared', 'shared ttl=999'],
+    'with a second ttl': ['entry', 'shared', 'shared ttl=999'],
     'with a second session': ['entry', 'shared', 'shared session=none'],
   };
   for (const [name, [rule, held, wanted]] of Object.entries(beside)) {
-    test(`and is refused ${name}`, async () => {
+    test(`is rejected ${name}`, async () => {
       const [one, two] = await attempts([victim, held], [thief, wanted]);
       const locked = await company([one]);
       await refuses(rule, thief, locked, letIn(locked, two));
-      // Nor does it wait as what nobody could grant.
+      // An invalid entry cannot be added to the queue either.
       if (rule !== 'entry') return;
       const joined = await patch(thief, locked, { [queueKey(two)]: two.text });
       await expectRefused(locked, joined, 'entry');
@@ -96,44 +100,44 @@ describe('who has not waited enters', () => {
   }
 
   test.each<[string, (late: Attempt) => Attempt]>([
-    ['with what a newer version would write', (late) => rewritten(late, 'v=1', 'v=2')],
-    ['under a name that no client reads', (late) => ({ ...late, id: 'Thief' })],
+    ['with an entry of a newer version', (late) => rewritten(late, 'v=1', 'v=2')],
+    ['with an invalid attempt id', (late) => ({ ...late, id: 'Thief' })],
     ...['3601', '2147483647', '0', '-1', '15s'].map((ttl): [string, (late: Attempt) => Attempt] => [
       `with a ttl of ${ttl}, which no session has`,
       (late) => rewritten(late, 'ttl=120', `ttl=${ttl}`),
     ]),
-  ])('and is refused %s', async (_, change) => {
+  ])('is rejected %s', async (_, change) => {
     const [one, two] = await attempts(reads(victim), reads(thief));
     const locked = await company([one]);
     await refuses('entry', thief, locked, letIn(locked, change(two)));
   });
 
-  test('and is refused past a writer that waits', async () => {
+  test('is rejected if it overtakes a waiting writer', async () => {
     const [reader, writer, late] = await attempts(reads(victim), writes(other), reads(thief));
     const locked = await company([reader], [writer]);
     await refuses('grant', thief, locked, letIn(locked, late));
   });
 
-  test('and is refused past a writer that it takes out of the queue for that', async () => {
+  test('is rejected if it removes a waiting writer from the queue', async () => {
     const [reader, writer, late] = await attempts(reads(victim), writes(other), reads(thief));
     const locked = await company([reader], [writer]);
     const change = { ...letIn(locked, late), [queueKey(writer)]: null };
     await refusesWhileItLives(thief, locked, change);
-    // A reader of its own that holds already makes no difference.
+    // It is also rejected if the thief already holds the lock as a reader.
     const again = await attempt(thief, 'shared');
     const both = await company([reader, late], [writer]);
     const second = { ...letIn(both, again), [queueKey(writer)]: null };
     await refuses('settle', thief, both, second);
   });
 
-  test('and is refused in the name of another, or together with one', async () => {
+  test('is rejected if it adds a holder entry for another pod', async () => {
     const [reader, own, others] = await attempts(reads(victim), reads(thief), reads(other));
     const locked = await company([reader]);
     await refuses('grant', thief, locked, letIn(locked, others));
     await refuses('grant', thief, locked, letIn(locked, own, others));
   });
 
-  test('and is refused with a token that shuts out later holders, or with none', async () => {
+  test('is rejected with a fencing token that is too high, missing or duplicated', async () => {
     const [reader, late] = await attempts(reads(victim), reads(thief));
     const locked = await company([reader]);
     const text = holding(late, locked);
@@ -144,7 +148,7 @@ describe('who has not waited enters', () => {
     }
   });
 
-  test('and is refused together with any change of another holder', async () => {
+  test("is rejected if it changes another holder's entry, except to record its fencing token", async () => {
     const [reader, late] = await attempts(reads(victim), reads(thief));
     const locked = await company([reader]);
     const key = holderKey(reader);
@@ -161,7 +165,7 @@ describe('who has not waited enters', () => {
     passed(await put(thief, locked, { ...letIn(locked, late), ...stamped }));
   });
 
-  test('and is refused under the name of a session that holds nothing', async () => {
+  test('is rejected if holderIdentity does not name a holding session', async () => {
     const [reader, late] = await attempts(reads(victim), reads(thief));
     const locked = await company([reader]);
     for (const holderIdentity of ['', 'somebody +1']) {
@@ -174,7 +178,7 @@ describe('who has not waited enters', () => {
     }
   });
 
-  test('until 32 are of one principal', async () => {
+  test('is rejected once the principal has 32 holders', async () => {
     const readers = await Promise.all(Array.from({ length: 33 }, () => attempt(thief, 'shared')));
     const [first, ...rest] = readers;
     if (!first) throw new Error('nobody');
@@ -184,18 +188,18 @@ describe('who has not waited enters', () => {
   });
 });
 
-describe('a creator', () => {
+describe('the creator of a lock', () => {
   test.each([
     ['in two modes', 'shared mode=exclusive'],
-    ['in a mode that nobody knows', 'intent'],
-    ['with more permits than there are', permits(2, 1)],
-  ])('does not hold %s', async (_, mode) => {
+    ['in an unknown mode', 'intent'],
+    ['with more permits than the total', permits(2, 1)],
+  ])('cannot hold it %s', async (_, mode) => {
     const { text } = await attempt(thief, mode);
     const annotations = { 'holder.leasehold.dev/a-1': text };
     expect(refusal(await thief.send('POST', '', lock(annotations)))).toBe('entry');
   });
 
-  test('gives itself no fencing token, and the semaphore no number', async () => {
+  test('cannot set its own fencing token or the permit limit', async () => {
     const { text } = await attempt(thief, permits(1, 3));
     for (const annotations of [
       { 'holder.leasehold.dev/a-1': `${text} fence=99999999` },
@@ -206,8 +210,8 @@ describe('a creator', () => {
   });
 });
 
-describe('a grant beside those who hold', () => {
-  test('is made by a waiter, to all in front that may hold', async () => {
+describe('granting a held lock to waiters', () => {
+  test('is allowed for a waiter that grants it to all compatible waiters at the head of the queue', async () => {
     const [reader, writer, one, two] = await attempts(
       reads(victim),
       writes(other),
@@ -221,7 +225,7 @@ describe('a grant beside those who hold', () => {
     expect(Object.keys(settled.metadata.annotations ?? {})).toHaveLength(3);
   });
 
-  test('is refused past whoever waits before', async () => {
+  test('is rejected if it skips or removes an earlier waiter', async () => {
     const [reader, writer, late] = await attempts(reads(victim), writes(other), reads(thief));
     const locked = await company([reader], [writer, late]);
     await refuses('order', thief, locked, letIn(locked, late));
@@ -229,7 +233,7 @@ describe('a grant beside those who hold', () => {
     await refusesWhileItLives(thief, locked, change);
   });
 
-  test('is refused to one that may not hold, by a waiter and by a holder', async () => {
+  test('is rejected for an incompatible waiter, whether a waiter or a holder writes the grant', async () => {
     const [reader, writer] = await attempts(reads(victim), writes(thief));
     const locked = await company([reader], [writer]);
     for (const by of [thief, victim]) {
@@ -237,16 +241,19 @@ describe('a grant beside those who hold', () => {
     }
   });
 
-  test('is refused past the number of permits', async () => {
+  test('is rejected if it exceeds the permit limit', async () => {
     const [held, waits] = await attempts([victim, permits(2, 3)], [thief, permits(2, 3)]);
     const locked = await company([held], [waits]);
     await refuses('permits', thief, locked, letIn(locked, waits));
   });
 
   test.each([
-    ['in another mode', (text: string) => text.replace('mode=exclusive', 'mode=shared')],
-    ['with another weight beside its own', (text: string) => `${text} weight=1`],
-  ])('is refused %s', async (_, changed) => {
+    [
+      "if it changes the waiter's mode",
+      (text: string) => text.replace('mode=exclusive', 'mode=shared'),
+    ],
+    ["if it adds a weight to the waiter's entry", (text: string) => `${text} weight=1`],
+  ])('is rejected %s', async (_, changed) => {
     const [reader, waits] = await attempts(reads(victim), writes(thief));
     const locked = await company([reader], [waits]);
     const change = {
@@ -258,8 +265,8 @@ describe('a grant beside those who hold', () => {
   });
 });
 
-describe('who waits', () => {
-  test('is not made another by a holder, nor by one that enters', async () => {
+describe("a waiter's queue entry", () => {
+  test('cannot be replaced by an existing or a new holder', async () => {
     const [own, waits] = await attempts(reads(thief), reads(victim));
     const locked = await company([own], [waits]);
     const change = { [queueKey(waits)]: own.text };
@@ -270,7 +277,7 @@ describe('who waits', () => {
     expect(await guarded.read(locked.metadata.name)).toEqual(locked);
   });
 
-  test('is not taken for one that holds already by an entry of another under its name', async () => {
+  test('cannot be removed as already granted if another pod holds an entry with the same id', async () => {
     const [own, waits] = await attempts(reads(thief), reads(victim));
     const locked = await company([{ ...own, id: waits.id }], [waits]);
     const change = { [queueKey(waits)]: null };
@@ -278,8 +285,8 @@ describe('who waits', () => {
   });
 });
 
-describe('the number of permits', () => {
-  test('is changed by nobody who has not the verb steal', async () => {
+describe('the permit limit', () => {
+  test('cannot be changed without the verb steal', async () => {
     const [held, waits] = await attempts([thief, permits(3, 3)], [thief, permits(1, 3)]);
     const locked = await company([held], [waits]);
     const more = { 'leasehold.dev/permits': 'limit=300 stated=3' };
@@ -296,12 +303,12 @@ describe('the number of permits', () => {
     }
   });
 
-  test('holds as it was changed, up and down', async () => {
+  test('is enforced after it is raised or lowered', async () => {
     const [held, second] = await attempts([victim, permits(2, 3)], [thief, permits(2, 3)]);
     const locked = await company([held]);
     const four = await resized(locked, 'limit=4 stated=3');
     const both = passed(await put(thief, four, letIn(four, second)));
-    // What is held stays; nobody is let in beside it, and it is given back.
+    // After lowering the limit, current holders stay and can release, but no new holder is admitted.
     const one = await resized(both, 'limit=1 stated=3');
     const third = await attempt(thief, permits(1, 3));
     await refuses('permits', thief, one, letIn(one, third));
@@ -310,7 +317,7 @@ describe('the number of permits', () => {
     passed(await put(thief, again, letIn(again, third)));
   });
 
-  test('that says nothing to these programs, or cannot be read, changes nothing', async () => {
+  test('is ignored if it is malformed or was set for a different stated number of permits', async () => {
     const [held, second] = await attempts([victim, permits(2, 3)], [thief, permits(2, 3)]);
     const locked = await company([held]);
     for (const text of ['limit=300 stated=30', 'limit=1e9 stated=3', 'limit=9000000 stated=3']) {
@@ -319,7 +326,7 @@ describe('the number of permits', () => {
     }
   });
 
-  test('lets nobody in where it is 0, into a record that nobody is in either', async () => {
+  test('of 0 admits no holder, even if the semaphore is empty', async () => {
     const held = await attempt(thief, permits(1, 3));
     const none = await resized(await company([held]), 'limit=0 stated=3');
     const empty = passed(
@@ -327,20 +334,20 @@ describe('the number of permits', () => {
     );
     const again = await attempt(thief, permits(1, 3));
     await refuses('permits', thief, empty, letIn(empty, again));
-    // To delete the record would be to change it.
+    // Deleting the record would reset the limit.
     await expectRefused(empty, await thief.send('DELETE', empty.metadata.name), 'delete');
     const one = await resized(empty, 'limit=1 stated=3');
     passed(await put(thief, one, letIn(one, again)));
   });
 
-  test('stays when its only holder deletes the record', async () => {
+  test('cannot be reset by the only holder deleting the record', async () => {
     const held = await attempt(thief, permits(1, 3));
     const changed = await resized(await company([held]), 'limit=1 stated=3');
     await expectRefused(changed, await thief.send('DELETE', changed.metadata.name), 'delete');
   });
 });
 
-describe('a writer that becomes a reader', () => {
+describe('a downgrade from writer to reader', () => {
   const asReader = (locked: Lease, { id }: Attempt): Record<string, string> => {
     const key = `holder.leasehold.dev/${id}`;
     const text = locked.metadata.annotations?.[key] ?? '';
@@ -348,7 +355,7 @@ describe('a writer that becomes a reader', () => {
     return { [key]: [...fields, 'mode=shared'].join(' ') };
   };
 
-  test('lets those in that wait first, in the same write', async () => {
+  test('may grant the lock to the readers at the head of the queue in the same write', async () => {
     const [writer, one, last] = await attempts(writes(victim), reads(thief), writes(other));
     const locked = await company([writer], [one, last]);
     const change = { ...letIn(locked, one), ...asReader(locked, writer) };
@@ -356,7 +363,7 @@ describe('a writer that becomes a reader', () => {
     passed(await put(victim, locked, { ...change, [holderKey(writer)]: fenced }));
   });
 
-  test('is made so by nobody else, who would hold beside it', async () => {
+  test('is rejected if another pod writes it', async () => {
     const [writer, waits] = await attempts(writes(victim), reads(thief));
     const locked = await company([writer], [waits]);
     const change = { ...letIn(locked, waits), ...asReader(locked, writer) };
@@ -364,7 +371,7 @@ describe('a writer that becomes a reader', () => {
     await refuses('queue', thief, locked, asReader(locked, writer));
   });
 
-  test('takes nothing else of its entry along', async () => {
+  test('may not change other fields of the entry', async () => {
     const writer = await attempt(victim, 'exclusive');
     const locked = await company([writer]);
     const { [holderKey(writer)]: text = '' } = asReader(locked, writer);
@@ -380,19 +387,22 @@ describe('a writer that becomes a reader', () => {
     await refuses('fence', victim, locked, fenced);
   });
 
-  test.each(['shared', permits(1, 3)])('is not made of one that holds as %s', async (mode) => {
-    const held = await attempt(thief, mode);
-    const locked = await company([held]);
-    const text = locked.metadata.annotations?.[holderKey(held)] ?? '';
-    for (const wanted of ['exclusive', 'shared', permits(3, 3), permits(1, 300)]) {
-      const changed = text.replace(/mode=.* principal/, `mode=${wanted} principal`);
-      if (changed === text) continue;
-      const answer = await put(thief, locked, { [holderKey(held)]: changed });
-      await expectRefused(locked, answer, 'holder');
-    }
-  });
+  test.each(['shared', permits(1, 3)])(
+    'does not let a holder in mode %s change its mode',
+    async (mode) => {
+      const held = await attempt(thief, mode);
+      const locked = await company([held]);
+      const text = locked.metadata.annotations?.[holderKey(held)] ?? '';
+      for (const wanted of ['exclusive', 'shared', permits(3, 3), permits(1, 300)]) {
+        const changed = text.replace(/mode=.* principal/, `mode=${wanted} principal`);
+        if (changed === text) continue;
+        const answer = await put(thief, locked, { [holderKey(held)]: changed });
+        await expectRefused(locked, answer, 'holder');
+      }
+    },
+  );
 
-  test('passes no writer that waits before a reader of its own', async () => {
+  test("may not let the writer's own reader overtake a waiting writer", async () => {
     const [writer, next, own] = await attempts(writes(thief), writes(victim), reads(thief));
     const locked = await company([writer], [next, own]);
     const change = { ...letIn(locked, own), ...asReader(locked, writer) };
@@ -401,22 +411,22 @@ describe('a writer that becomes a reader', () => {
 });
 
 describe('one of several holders', () => {
-  /** A reader that lives, the thief that reads too, and a reader who waits behind a writer. */
+  /** Creates a lock that the victim and the thief hold in the given modes, with a waiting writer. */
   async function aged(first: string, second: string) {
     const [lives, own, waits] = await attempts([victim, first], [thief, second], writes(other));
     const locked = await company([lives, own], [waits]);
-    // Too young at first; then the session is asked.
+    // Wait until the lock is old enough that the guard checks the holder's session.
     await untilAsked(other, locked, { [holderKey(lives)]: null });
     return { lives, own, waits, locked };
   }
 
-  test('is taken out by nobody while it lives, then by anybody, and the other stays', async () => {
+  test('can be removed by other pods only after its session has ended, and the other holder stays', async () => {
     const { lives, own, waits, locked } = await aged('shared', 'shared');
     const takes = { [holderKey(lives)]: null };
     for (const by of [thief, other]) {
       await refuses('settle', by, locked, takes);
     }
-    // Not in the write that releases the own one either, nor with the waiter granted.
+    // The removal is also rejected when combined with the thief's own release and a grant.
     const left = { ...takes, [holderKey(own)]: null, ...letIn(locked, waits) };
     const answer = await put(thief, locked, left, { holderIdentity: waits.session.metadata.name });
     await expectRefused(locked, answer, 'settle');
@@ -424,12 +434,12 @@ describe('one of several holders', () => {
     const { name } = own.session.metadata;
     const settled = await until(() => put(other, locked, takes, { holderIdentity: name }), isDone);
     expect(settled.body.metadata.annotations).toHaveProperty([holderKey(own)]);
-    // Whoever waits is not let in beside the one that is left.
+    // The waiting writer cannot be granted the lock while the other reader holds it.
     const grant = letIn(settled.body, waits);
     await expectRefused(settled.body, await put(other, settled.body, grant), 'exclusive');
   });
 
-  test('that is dead is taken out by another that releases, which grants in the same write', async () => {
+  test('can be removed after its death by another holder that releases and grants in the same write', async () => {
     const { lives: dies, own, waits, locked } = await aged(permits(1, 2), permits(1, 2));
     await end(dies);
     const change = {
@@ -441,7 +451,7 @@ describe('one of several holders', () => {
     await until(() => put(thief, locked, change, { holderIdentity: name }), isDone);
   });
 
-  test('is not taken out by a deletion, nor is the record of those who wait', async () => {
+  test('cannot delete the record while it has other holders or waiters', async () => {
     const [one, two] = await attempts(reads(victim), reads(thief));
     const both = await company([one, two]);
     await expectRefused(both, await thief.send('DELETE', both.metadata.name), 'delete');
@@ -451,7 +461,7 @@ describe('one of several holders', () => {
   });
 });
 
-test('a record that was incompatible before is left by whoever wants to, and entered by nobody', async () => {
+test('a record that already has incompatible holders allows releases, but no new holder', async () => {
   const [one, two, three] = await attempts(writes(victim), reads(thief), reads(other));
   const annotations = { [holderKey(one)]: one.text, [holderKey(two)]: two.text };
   const spec = heldSpec(one.session.metadata.name, NEVER_LAPSES);
@@ -460,7 +470,7 @@ test('a record that was incompatible before is left by whoever wants to, and ent
   passed(await put(thief, wrong, { [holderKey(two)]: null }));
 });
 
-test('a full record of readers costs no more than the guard may spend', async () => {
+test("a grant in a record full of readers stays within the guard's CEL cost budget", async () => {
   const reader = await attempt(victim, 'shared');
   const readers = Array.from({ length: 60 }, (_, index) => ({
     ...reader,

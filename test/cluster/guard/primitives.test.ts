@@ -4,7 +4,7 @@ import { primitives } from '../../integration/any-server/primitives.ts';
 import { client } from '../../../harness/cluster/helpers.ts';
 import { Guarded } from '../../../harness/cluster/guarded.ts';
 
-/** The guard lets processes do all that they have to, each in a Pod of its own. */
+/** Runs the tests of all primitives under the guard, with each process in its own Pod. */
 
 let guarded: Guarded;
 

@@ -4,21 +4,21 @@ import { WAYS, attack, canApply, type Change } from './attacks.ts';
 import { guarded, thief } from './cast.ts';
 import type { Answer } from '../../../harness/cluster/guarded.ts';
 
-/** Refused by the guard itself, and nothing of the Lease has moved. */
+/** Expects that the guard rejected the request and that the Lease is unchanged. */
 export async function expectRefused(before: Lease, answer: Answer, rule = ''): Promise<void> {
   expect(answer.body.message).toContain(`leasehold-guard/${rule}`);
   expect([403, 422]).toContain(answer.status);
   expect(await guarded.read(before.metadata.name)).toEqual(before);
 }
 
-/** What a thief tries on such a Lease is refused, in whichever way it is written, and so is each deletion. */
+/** Defines tests that the guard rejects each attack by every write method, and every kind of deletion. */
 export function refusesAll(
   target: () => Promise<Lease>,
   attempts: Readonly<Record<string, (lease: Lease) => Change>>,
   collections: readonly string[] = [],
 ): void {
   for (const [name, change] of Object.entries(attempts)) {
-    test(name, async () => {
+    test(`rejects: ${name}`, async () => {
       for (const way of WAYS) {
         const lease = await target();
         const wanted = change(lease);
@@ -36,13 +36,13 @@ export function refusesAll(
     '?gracePeriodSeconds=0',
     '?propagationPolicy=Orphan',
     '?propagationPolicy=Foreground',
-  ])('deletion %s', async (query) => {
+  ])('rejects deletion %s', async (query) => {
     const lease = await target();
     const answer = await thief.send('DELETE', lease.metadata.name + query);
     await expectRefused(lease, answer, 'delete');
   });
 
-  test('deletion of the collection', async () => {
+  test('rejects deletion of the collection', async () => {
     const lease = await target();
     for (const query of [`?fieldSelector=metadata.name%3D${lease.metadata.name}`, ...collections]) {
       await expectRefused(lease, await thief.send('DELETE', query), 'delete');

@@ -18,7 +18,7 @@ import {
   session,
 } from './leases.ts';
 
-/** What the guard asks of whoever holds or follows, and what it lets pass. */
+/** Tests the guard's rules for holders and their successors. */
 
 useCast();
 
@@ -35,14 +35,14 @@ describe('a holder', () => {
       { metadata: { annotations: { [PRINCIPAL]: null } }, spec: { renewTime: daysAway(0) } },
     ],
     ['stamp', { metadata: { managedFields: [{}] } }],
-  ])('is refused by rule %s to write %j', async (rule, change) => {
+  ])('is rejected by rule %s when it writes %j', async (rule, change) => {
     const lease = await create(victim, held(victim));
     const answer = await attack(victim, lease, change);
     expect(refusal(answer)).toBe(rule);
     expect(await guarded.read(lease.metadata.name)).toEqual(lease);
   });
 
-  test('renews, releases and deletes', async () => {
+  test('can renew and release its Lease, which any pod may then delete', async () => {
     const lease = await create(victim, held(victim));
     const renewed = await attack(victim, lease, { spec: { renewTime: now() } });
     expect(renewed.status).toBe(200);
@@ -52,7 +52,7 @@ describe('a holder', () => {
     expect((await thief.send('DELETE', lease.metadata.name)).status).toBe(200);
   });
 
-  test('ends its session, which nobody brings back', async () => {
+  test('can end its session, which no pod can revive', async () => {
     const lease = await session(victim);
     const ended = await attack(victim, lease, { spec: { holderIdentity: '' } }, 'merge patch');
     expect(ended.status).toBe(200);
@@ -66,7 +66,7 @@ describe('a holder', () => {
   });
 });
 
-test('a full queue does not cost so much that a release is refused; no more than 128 join', async () => {
+test("a full queue rejects new waiters, and a release still fits the guard's CEL cost budget", async () => {
   const waiting = (size: number): object =>
     Object.fromEntries(
       Array.from({ length: size }, (_, index) => [
@@ -106,7 +106,7 @@ describe('the clock of the server', () => {
     },
   });
 
-  test('decides when a Lease may be taken over, and a session revoked', async () => {
+  test('decides when a Lease may be taken over and when a session may be revoked', async () => {
     const spec = { leaseDurationSeconds: duration };
     const started = performance.now();
     const election = await create(victim, held(victim, { spec }));
@@ -128,7 +128,7 @@ describe('the clock of the server', () => {
     expect(revoked.body.spec?.holderIdentity).toBe('');
   });
 
-  test('is not turned back or on by questions: one until the holder has renewed', async () => {
+  test('cannot be manipulated by resign requests: only one is allowed until the holder renews', async () => {
     const lease = await create(victim, held(victim));
     const ask = { metadata: { annotations: { 'leasehold.dev/resign': 'victim/0' } } };
     const path = `${lease.metadata.name}?fieldManager=ask`;
@@ -140,7 +140,7 @@ describe('the clock of the server', () => {
   });
 });
 
-test('an election of a library that names no principal is left out by whoever may steal, and by nobody else', async () => {
+test('exempting an election from the guard, as client-go needs, requires the verb steal', async () => {
   const off = { 'leasehold.dev/guard': 'off' };
   const bare = (): { metadata: object; spec: object } => ({
     metadata: { name: fresh(), labels: off },
@@ -154,7 +154,7 @@ test('an election of a library that names no principal is left out by whoever ma
   expect(refusal(await attack(thief, renewed.body, guard))).toBe('label');
 });
 
-test('a client without a Pod learns its principal from the refusal', async () => {
+test("a client outside a Pod learns its principal from the guard's rejection", async () => {
   const { cluster, namespace } = guarded;
   await cluster.grant(namespace, { kind: 'User', name: 'alice smith' }, applicationRules());
   const kubeconfig = await guarded.kubeconfigOf('alice smith');
@@ -168,7 +168,7 @@ test('a client without a Pod learns its principal from the refusal', async () =>
   expect(await guarded.read('by-hand')).toBeUndefined();
 });
 
-test('what is free stays what it is: neither becomes the other', async () => {
+test('the role of a counter or a free election cannot be changed', async () => {
   const { leasehold } = await client(guarded.cluster, guarded.namespace, {
     kubeconfig: victim.kubeconfig,
   });
@@ -188,7 +188,7 @@ test('what is free stays what it is: neither becomes the other', async () => {
   await leasehold.close();
 });
 
-test('where the guard only warns, whoever would be refused is warned, and nobody else', async () => {
+test('in warn mode, only requests that would be rejected get a warning', async () => {
   const { cluster } = guarded;
   const namespace = await cluster.createNamespace();
   await guarded.label({ 'leasehold.dev/guard': 'warn' }, namespace);
@@ -197,7 +197,7 @@ test('where the guard only warns, whoever would be refused is warned, and nobody
   const ofClientGo = held(pod, { metadata: { name: 'controller', annotations: {} } });
   const warned = await until(
     () => pod.send('POST', '?dryRun=All', ofClientGo),
-    // The API server learns of the label a moment later.
+    // The API server's cache sees the namespace label with a short delay.
     ({ headers }) => headers.warning !== undefined,
   );
   expect(warned.status).toBe(201);

@@ -4,13 +4,13 @@ import { guarded, thief, useCast, victim } from './cast.ts';
 import { endedHolders } from './ended-holders.ts';
 import { PRINCIPAL, create, entry, granted, held, lock, refusal, session } from './leases.ts';
 
-/** Who may take a holder out of what it holds, and when. */
+/** Tests who may remove another pod's hold, and when. */
 
 useCast();
 
 endedHolders();
 
-test('break-glass needs the verb steal, and leaves a trail', async () => {
+test('break-glass needs the verb steal, and returns a warning that names the holder', async () => {
   const rescuer = await guarded.pod('rescuer', 'rescuer');
   const lease = await create(victim, held(victim));
   const change = { spec: { holderIdentity: '', renewTime: now() } };
@@ -22,7 +22,7 @@ test('break-glass needs the verb steal, and leaves a trail', async () => {
   expect(stolen.headers.warning).toContain(victim.name);
 });
 
-test('the verb settle revokes and settles what others hold, and steals nothing', async () => {
+test("the verb settle allows revoking sessions and releasing other pods' Leases, but no takeover", async () => {
   const operator = await guarded.pod('operator', 'operator');
   await guarded.allow('operator', 'settle');
   const lease = await create(victim, held(victim));

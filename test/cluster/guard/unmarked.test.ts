@@ -4,7 +4,10 @@ import { endedHolders } from './ended-holders.ts';
 import { Guarded } from '../../../harness/cluster/guarded.ts';
 import { largeVersions } from './large-versions.ts';
 
-/** `deploy/guard` alone, as before Kubernetes 1.36: every write to a lock is compared with all sessions. */
+/**
+ * Tests `deploy/guard` without the mutating policy, as before Kubernetes 1.36: every write to a lock is checked against
+ * all sessions.
+ */
 
 useCast(async () => {
   const cluster = await startCluster();

@@ -18,15 +18,15 @@ function annotated(annotations: Readonly<Record<string, string>>, spec?: object)
 }
 
 export const applyCases: readonly Case[] = about('apply', [
-  conform('creates what is missing', '201 200', async (api) => {
+  conform('creates a missing object', '201 200', async (api) => {
     await apply(api, 'one', lease('a', HELD));
     await api.get('leases/a');
   }),
-  conform('the same again keeps the resourceVersion', '201 200', async (api) => {
+  conform('an identical apply keeps the resourceVersion', '201 200', async (api) => {
     await apply(api, 'one', lease('a', HELD));
     await apply(api, 'one', lease('a', HELD));
   }),
-  conform('what is no longer sent is removed', '201 200', async (api) => {
+  conform('fields that are no longer sent are removed', '201 200', async (api) => {
     await apply(api, 'one', annotated({ a: '1', b: '2' }, HELD));
     await apply(api, 'one', annotated({ a: '1' }));
   }),
@@ -35,8 +35,8 @@ export const applyCases: readonly Case[] = about('apply', [
     await apply(api, 'two', annotated({ b: '2' }));
     await apply(api, 'one', lease('a'));
   }),
-  // A takeover by apply is refused, unless forced: but only among those who apply.
-  conform('a conflict, and by force', '201 409 200 200', async (api) => {
+  // Applying a field that another manager owns is a conflict unless forced. Only apply requests are checked.
+  conform('a conflict, without and with force', '201 409 200 200', async (api) => {
     await apply(api, 'one', lease('a', HELD));
     await apply(api, 'two', lease('a', { holderIdentity: 'you' }));
     await apply(api, 'two', lease('a', { holderIdentity: 'you' }), '&force=true');
@@ -47,7 +47,7 @@ export const applyCases: readonly Case[] = about('apply', [
     await apply(api, 'one', lease('a', { renewTime: RENEWED_LATER }));
     await apply(api, 'one', lease('a', { renewTime: HELD.renewTime }));
   }),
-  conform('an update takes from who applied', '201 200 409', async (api) => {
+  conform('an update takes ownership from the applying manager', '201 200 409', async (api) => {
     await apply(api, 'one', lease('a', HELD));
     await api.mergePatch('leases/a', { spec: { holderIdentity: 'you' } });
     await apply(api, 'one', lease('a', HELD));
@@ -56,7 +56,7 @@ export const applyCases: readonly Case[] = about('apply', [
     const headers = { 'content-type': 'application/apply-patch+yaml' };
     await api.send('PATCH', 'leases/a', lease('a'), { headers });
   }),
-  conform('of another name, and of no kind', '400 400', async (api) => {
+  conform('a mismatched name, and a missing kind', '400 400', async (api) => {
     await apply(api, 'one', lease('b'));
     await apply(api, 'one', { metadata: { name: 'a' } });
   }),
@@ -65,7 +65,8 @@ export const applyCases: readonly Case[] = about('apply', [
     await apply(api, 'one', lease('a', { leaseDurationSeconds: 0 }));
     await apply(api, 'one', lease('a', { renewTime: '2024-05-06T07:08:09.123Z' }));
   }),
-  // Like PUT, it creates a missing Lease whatever the version: no compare-and-swap by itself.
+  // Like PUT, apply creates a missing Lease regardless of the resourceVersion, so it is not a complete
+  // compare-and-swap.
   conform('with a resourceVersion', '201 200 409 200', async (api) => {
     await apply(api, 'one', lease('a', HELD, { resourceVersion: '1' }));
     const { body } = await apply(api, 'one', lease('a', HELD));
@@ -77,7 +78,7 @@ export const applyCases: readonly Case[] = about('apply', [
     await apply(api, 'one', lease('a', HELD), '&dryRun=All');
     await api.get('leases/a');
   }),
-  conform('force in another patch', '201 422', async (api) => {
+  conform('force in a non-apply patch', '201 422', async (api) => {
     await api.post('leases', lease('a'));
     await api.mergePatch('leases/a?force=true', {});
   }),

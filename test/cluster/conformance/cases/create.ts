@@ -19,7 +19,7 @@ export const createCases: readonly Case[] = about('create', [
     const spec = { holderIdentity: null, renewTime: null, leaseTransitions: null };
     await api.post('leases', lease('a', spec, { labels: null, annotations: { a: null } }));
   }),
-  // The lock is free for exactly one of those who create it.
+  // Of several processes that create the same lock, exactly one succeeds.
   conform('a name that exists', '201 409 200', async (api) => {
     await api.post('leases', lease('a'));
     await api.post('leases', lease('a', HELD));
@@ -28,18 +28,18 @@ export const createCases: readonly Case[] = about('create', [
   conform('a generated name', '201', (api) =>
     api.post('leases', lease('', HELD, { name: undefined, generateName: 'made-' })),
   ),
-  conform('a generated name of an unusable prefix', '422', (api) =>
+  conform('a generated name with an invalid prefix', '422', (api) =>
     api.post('leases', lease('', HELD, { name: undefined, generateName: 'Made_' }), {
       compare: ({ code, reason }) => ({ code, reason }),
     }),
   ),
-  conform('with managedFields of its own making', '201', (api) =>
+  conform('with forged managedFields', '201', (api) =>
     api.post('leases', lease('a', HELD, { managedFields: [FORGED] })),
   ),
-  conform('under the name of a field manager', '201', (api) =>
+  conform('with an explicit field manager', '201', (api) =>
     api.post('leases?fieldManager=somebody', lease('a', HELD)),
   ),
-  conform('under a field manager that is no name', '422', (api) =>
+  conform('with a field manager name that is too long', '422', (api) =>
     api.post(`leases?fieldManager=${'x'.repeat(129)}`, lease('a', HELD)),
   ),
   ...conformEach<object>(
@@ -61,7 +61,7 @@ export const createCases: readonly Case[] = about('create', [
     },
     async (api, object) => api.post('leases', object),
   ),
-  conform('into the namespace of the path only', '400 201', async (api) => {
+  conform('the namespace must match the path', '400 201', async (api) => {
     await api.post('leases', lease('a', HELD, { namespace: 'elsewhere' }));
     await api.post('leases', lease('a', HELD, { namespace: api.namespace }));
   }),
@@ -77,12 +77,12 @@ export const createCases: readonly Case[] = about('create', [
     await api.post('leases', lease('a'));
     await api.post('leases?dryRun=All', lease('a'));
   }),
-  conform('dryRun of an unknown kind', '422', (api) => api.post('leases?dryRun=Some', lease('a'))),
+  conform('an invalid dryRun value', '422', (api) => api.post('leases?dryRun=Some', lease('a'))),
   ...conformEach<object>(
     {
       '500': {
-        // A client that sends back what it read cannot bring a deleted object to life by POST. 500, as if
-        // the outcome were in doubt.
+        // A client cannot recreate a deleted object by POSTing what it has read. The status is 500, which wrongly
+        // suggests an unknown outcome.
         'with a resourceVersion': { name: 'a', resourceVersion: '1' },
       },
       '422': {
@@ -101,17 +101,17 @@ export const createCases: readonly Case[] = about('create', [
         'label prefix in upper case': { name: 'a', labels: { 'A.b/c': 'd' } },
         'label value with a space': { name: 'a', labels: { a: 'b c' } },
         'label value of 64 characters': { name: 'a', labels: { a: 'v'.repeat(64) } },
-        'two wrong labels': { name: 'a', labels: { 'a b': 'c d' } },
+        'an invalid label key and value': { name: 'a', labels: { 'a b': 'c d' } },
         'annotation key with a space': { name: 'a', annotations: { 'a b': 'c' } },
         'annotation key that is empty': { name: 'a', annotations: { '': 'c' } },
         'annotations of 262145 bytes': { name: 'a', annotations: { k: 'x'.repeat(262_144) } },
-        'finalizer that is no name': { name: 'a', finalizers: ['a/b/c'] },
+        'an invalid finalizer name': { name: 'a', finalizers: ['a/b/c'] },
         'owner without a uid': {
           name: 'a',
           ownerReferences: [{ apiVersion: 'v1', kind: 'Pod', name: 'p' }],
         },
-        'owner without anything': { name: 'a', ownerReferences: [{}] },
-        'owner that is the controller, twice': {
+        'an empty owner reference': { name: 'a', ownerReferences: [{}] },
+        'two controller owner references': {
           name: 'a',
           ownerReferences: ['p', 'q'].map((name) => ({
             apiVersion: 'v1',
@@ -123,7 +123,7 @@ export const createCases: readonly Case[] = about('create', [
         },
       },
       '201': {
-        'a name beats a generated one': { name: 'a', generateName: 'made-' },
+        'name takes precedence over generateName': { name: 'a', generateName: 'made-' },
         // The server's own uid wins, so a uid cannot be forged.
         'with a uid and a time': {
           name: 'a',
@@ -139,7 +139,7 @@ export const createCases: readonly Case[] = about('create', [
         'name of 253 characters': { name: 'x'.repeat(253) },
         'label value of 63 characters': { name: 'a', labels: { a: 'v'.repeat(63) } },
         'annotation of any text': { name: 'a', annotations: { 'A.b/C_d': 'ü\n{}' } },
-        // 64 waiters of a lock must fit: the limit is on keys and values together.
+        // The 64 waiters of a lock must fit into this limit, which counts keys and values together.
         'annotations of 262144 bytes': { name: 'a', annotations: { k: 'x'.repeat(262_143) } },
         'finalizer without a prefix': { name: 'a', finalizers: ['keep'] },
         finalizer: { name: 'a', finalizers: ['example.com/keep'] },
@@ -148,12 +148,12 @@ export const createCases: readonly Case[] = about('create', [
         'name that is a number': { name: 7 },
         'label value that is a number': { name: 'a', labels: { a: 1 } },
         'labels that are a list': { name: 'a', labels: ['a'] },
-        'annotation value that is no text': { name: 'a', annotations: { a: true } },
+        'annotation value that is not a string': { name: 'a', annotations: { a: true } },
       },
     },
     async (api, metadata) => api.post('leases', { ...lease('a'), metadata }),
   ),
-  // Nothing checks that an owner exists: only the garbage collector acts on it, later.
+  // The API server does not check that an owner exists. The garbage collector acts on it later.
   conform('an owner that does not exist', '201', async (api) => {
     const owner = { apiVersion: 'v1', kind: 'Pod', name: 'p', uid: UNKNOWN_UID };
     await api.post(

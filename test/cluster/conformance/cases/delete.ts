@@ -9,18 +9,18 @@ async function held(api: Conversation, metadata: object = {}): Promise<ApiObject
 const KEPT = { finalizers: ['example.com/keep'] };
 
 export const deleteCases: readonly Case[] = about('delete', [
-  conform('and gone', '201 200 404 404', async (api) => {
+  conform('removes the Lease', '201 200 404 404', async (api) => {
     await held(api);
     await api.delete('leases/a');
     await api.get('leases/a');
     await api.delete('leases/a');
   }),
-  conform('a name is free again at once', '201 200 201', async (api) => {
+  conform('the name can be reused immediately', '201 200 201', async (api) => {
     await held(api);
     await api.delete('leases/a');
     await held(api);
   }),
-  // The release of a lock that nobody waits for.
+  // This is how a lock without waiters is released.
   conform('with the right uid and resourceVersion', '201 200 404', async (api) => {
     const { uid, resourceVersion } = (await held(api)).metadata;
     await api.delete('leases/a', { preconditions: { uid, resourceVersion } });
@@ -41,7 +41,7 @@ export const deleteCases: readonly Case[] = about('delete', [
   conform('with preconditions of a missing Lease', '404', (api) =>
     api.delete('leases/a', { preconditions: { uid: UNKNOWN_UID, resourceVersion: '1' } }),
   ),
-  conform('with preconditions on what was made again', '201 200 201 409', async (api) => {
+  conform('with preconditions on a recreated Lease', '201 200 201 409', async (api) => {
     const { uid, resourceVersion } = (await held(api)).metadata;
     await api.delete('leases/a', { preconditions: { uid, resourceVersion } });
     await held(api);
@@ -65,19 +65,19 @@ export const deleteCases: readonly Case[] = about('delete', [
       },
       '201 400 200': {
         'options of another kind': { kind: 'Lease', apiVersion: 'coordination.k8s.io/v1' },
-        'options that are no JSON': '{"preconditions":',
+        'options that are invalid JSON': '{"preconditions":',
         'options that are a list': [],
       },
       '201 422 200': {
-        'propagation of an unknown kind': { propagationPolicy: 'Sometimes' },
+        'an invalid propagationPolicy': { propagationPolicy: 'Sometimes' },
         'propagation and orphanDependents': {
           propagationPolicy: 'Background',
           orphanDependents: false,
         },
-        'a dryRun that does not exist': { dryRun: ['Some'] },
+        'an invalid dryRun value': { dryRun: ['Some'] },
       },
       '201 409 200': {
-        // Empty is not "any": a release that has lost its conditions deletes nothing.
+        // An empty precondition is not a wildcard, so a release with empty preconditions deletes nothing.
         'an empty resourceVersion': { preconditions: { resourceVersion: '' } },
         'an empty uid': { preconditions: { uid: '' } },
         'with another uid and a stale resourceVersion': {
@@ -95,7 +95,7 @@ export const deleteCases: readonly Case[] = about('delete', [
       await api.get('leases/a');
     },
   ),
-  // The garbage collector would remove it a moment later, where there is one.
+  // No GET follows, because a garbage collector, if one runs, removes the Lease a moment later.
   ...conformEach<unknown>(
     {
       '201 200': {
@@ -118,7 +118,7 @@ export const deleteCases: readonly Case[] = about('delete', [
     await held(api);
     await api.delete('leases/a?propagationPolicy=Foreground&gracePeriodSeconds=0');
   }),
-  // A finalizer keeps a deleted lock: it can be read and renewed, and no other takes its name.
+  // A deleted lock with a finalizer can still be read and renewed, and its name cannot be reused.
   conform(
     'a finalizer keeps the Lease until it is removed',
     '201 200 200 200 409 200 200 404',
@@ -140,15 +140,15 @@ export const deleteCases: readonly Case[] = about('delete', [
     await api.put('leases/a', lease('a', HELD, { uid, resourceVersion }));
     await api.get('leases/a');
   }),
-  conform('no finalizer can be added to what is being deleted', '201 200 422', async (api) => {
+  conform('no finalizer can be added to a terminating Lease', '201 200 422', async (api) => {
     await held(api, KEPT);
     await api.delete('leases/a');
     await api.mergePatch('leases/a', {
       metadata: { finalizers: ['example.com/keep', 'example.com/more'] },
     });
   }),
-  // A late renewal neither fails nor brings the Lease back to life.
-  conform('a renewal of what is being deleted', '201 200 200 200', async (api) => {
+  // A late renewal succeeds, but does not cancel the deletion.
+  conform('a renewal of a terminating Lease', '201 200 200 200', async (api) => {
     await held(api, KEPT);
     const { body } = await api.delete('leases/a');
     const { uid, resourceVersion } = body.metadata;
@@ -192,13 +192,13 @@ export const deleteCases: readonly Case[] = about('delete', [
     await api.delete('leases');
     await api.get('leases');
   }),
-  conform('of a collection with a wrong selector', '201 400 400 200', async (api) => {
+  conform('of a collection with an invalid selector', '201 400 400 200', async (api) => {
     await held(api);
     await api.delete('leases?labelSelector=%3D%3D');
     await api.delete('leases?fieldSelector=spec.holderIdentity%3Dme');
     await api.get('leases/a');
   }),
-  // Emptying a namespace that is missing succeeds, as listing it does.
+  // Deleting a collection in a missing namespace succeeds, just like listing it.
   conform('of a missing Lease in a missing namespace', '404 200', async (api) => {
     await api.delete('/apis/coordination.k8s.io/v1/namespaces/does-not-exist/leases/a');
     await api.delete('/apis/coordination.k8s.io/v1/namespaces/does-not-exist/leases');

@@ -15,7 +15,7 @@ import { strategicPatchCases } from './strategic-patch.ts';
 import { updateCases } from './update.ts';
 import { watchCases } from './watch.ts';
 
-/** All of them can run at the same time: each has a namespace of its own. */
+/** The cases can run concurrently, because each has its own namespace. */
 export const cases: readonly Case[] = [
   ...createCases,
   ...specCases,

@@ -14,8 +14,8 @@ export const jsonPatchCases: readonly Case[] = about('JSON patch', [
     ]);
     await api.get('leases/a');
   }),
-  // 422 like a malformed patch: a compare-and-swap by `test` cannot tell "lost" from "wrong".
-  conform('a test that fails', '201 422 200', async (api) => {
+  // A malformed patch also gets 422, so a compare-and-swap with `test` cannot distinguish a conflict from a bug.
+  conform('a failing test operation', '201 422 200', async (api) => {
     await createLock(api);
     await api.jsonPatch('leases/a', [
       { op: 'add', path: '/metadata/annotations/a', value: 'b' },
@@ -57,8 +57,8 @@ export const jsonPatchCases: readonly Case[] = about('JSON patch', [
     ]);
     await api.jsonPatch('leases/a', [{ op: 'add', path: '/metadata/finalizers/7', value: 'x' }]);
   }),
-  // Escaped, as in `queue.leasehold.dev/1`; and a test that succeeds as a condition.
-  conform('an annotation under a condition', '201 200 422', async (api) => {
+  // The slash is escaped, as it would be for `queue.leasehold.dev/1`. The `test` operation acts as a precondition.
+  conform('removes an annotation conditionally', '201 200 422', async (api) => {
     await createLock(api);
     const path = '/metadata/annotations/queue~11';
     await api.jsonPatch('leases/a', [
@@ -70,7 +70,7 @@ export const jsonPatchCases: readonly Case[] = about('JSON patch', [
       { op: 'remove', path },
     ]);
   }),
-  conform('of the whole', '201 422 422', async (api) => {
+  conform('of the whole document', '201 422 422', async (api) => {
     await createLock(api);
     await api.jsonPatch('leases/a', [{ op: 'replace', path: '', value: lease('a') }]);
     await api.jsonPatch('leases/a', [{ op: 'remove', path: '' }]);
@@ -78,25 +78,25 @@ export const jsonPatchCases: readonly Case[] = about('JSON patch', [
   ...conformEach<unknown>(
     {
       '201 422 200': {
-        'removes what is missing': [{ op: 'remove', path: '/metadata/labels/no' }],
-        'adds below what is missing': [{ op: 'add', path: '/no/no', value: 1 }],
-        'tests what is missing': [{ op: 'test', path: '/spec/no', value: 1 }],
+        'removes a missing field': [{ op: 'remove', path: '/metadata/labels/no' }],
+        'adds below a missing parent': [{ op: 'add', path: '/no/no', value: 1 }],
+        'tests a missing field': [{ op: 'test', path: '/spec/no', value: 1 }],
         'an unknown operation': [{ op: 'spoil', path: '/spec', value: 1 }],
         'an operation without a path': [{ op: 'remove' }],
         'a path without a slash': [{ op: 'remove', path: 'spec' }],
         'an invalid result': [{ op: 'replace', path: '/spec/leaseDurationSeconds', value: 0 }],
         'a wrong type': [{ op: 'replace', path: '/spec/holderIdentity', value: 7 }],
-        'a wrong time': [{ op: 'replace', path: '/spec/renewTime', value: 'now' }],
+        'an invalid timestamp': [{ op: 'replace', path: '/spec/renewTime', value: 'now' }],
       },
       '201 200 200': {
-        // No error: that a replacement passed is no proof that the field was there.
-        'replaces what is missing': [{ op: 'replace', path: '/spec/no', value: 1 }],
-        'tests what is missing for null': [{ op: 'test', path: '/spec/no', value: null }],
+        // This succeeds, so a successful `replace` does not prove that the field existed.
+        'replaces a missing field': [{ op: 'replace', path: '/spec/no', value: 1 }],
+        'tests a missing field for null': [{ op: 'test', path: '/spec/no', value: null }],
         'an operation without a value': [{ op: 'add', path: '/spec/leaseTransitions' }],
       },
       '201 400 200': {
         'that is an object': { spec: {} },
-        'that is no JSON': '[{"op":',
+        'that is invalid JSON': '[{"op":',
         'that is empty': '',
       },
     },

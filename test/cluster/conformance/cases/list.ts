@@ -2,7 +2,7 @@ import { about, type Case, conform, conformEach } from '../case.ts';
 import type { Answer, Conversation } from '../conversation.ts';
 import { FUTURE_VERSION, lease } from '../objects.ts';
 
-/** Leases of which each selector picks some. */
+/** Creates Leases with different labels, so that each selector matches a subset. */
 async function several(api: Conversation): Promise<void> {
   await api.post('leases', lease('a', {}, { labels: { role: 'lock', tier: 'gold' } }));
   await api.post('leases', lease('b', {}, { labels: { role: 'session' } }));
@@ -19,12 +19,12 @@ async function page(api: Conversation, limit: number, before?: Answer): Promise<
 const tampered = Buffer.from('{"v":"meta.k8s.io/v1","rv":1,"start":"x"').toString('base64url');
 
 export const listCases: readonly Case[] = about('list', [
-  conform('of nothing', '200', (api) => api.get('leases')),
-  conform('in the order of names', '201 201 201 201 201 201 200', async (api) => {
+  conform('of an empty namespace', '200', (api) => api.get('leases')),
+  conform('sorted by name', '201 201 201 201 201 201 200', async (api) => {
     for (const name of ['b', 'a-1', 'a', 'a.b', 'a1', 'z']) await api.post('leases', lease(name));
     await api.get('leases');
   }),
-  // No 404: an empty list is no proof that the namespace is there.
+  // The status is not 404, so an empty list does not prove that the namespace exists.
   conform('of a namespace that does not exist', '200', (api) =>
     api.get('/apis/coordination.k8s.io/v1/namespaces/does-not-exist/leases'),
   ),
@@ -61,8 +61,8 @@ export const listCases: readonly Case[] = about('list', [
         'label selector with a bad operator': 'role ~ lock',
         'label selector with a bad value': 'role=a b',
         'label selector with a bad key': 'a/b/c=d',
-        'label > of no number': 'tier>gold',
-        'label selector with a comma too many': 'role=lock,',
+        'label > with a non-numeric value': 'tier>gold',
+        'label selector with a trailing comma': 'role=lock,',
       },
     },
     async (api, selector) => {
@@ -76,7 +76,7 @@ export const listCases: readonly Case[] = about('list', [
         'field metadata.name': 'metadata.name=b',
         'field metadata.name ==': 'metadata.name==b',
         'field metadata.name !=': 'metadata.name!=b',
-        'field metadata.namespace of another': 'metadata.namespace=other',
+        'field metadata.namespace with another namespace': 'metadata.namespace=other',
         'two fields that exclude each other': 'metadata.name=a,metadata.name=b',
         'field that is empty': 'metadata.name=',
       },
@@ -92,7 +92,7 @@ export const listCases: readonly Case[] = about('list', [
       await api.get(`leases?fieldSelector=${encodeURIComponent(selector)}`);
     },
   ),
-  conform('by pages', '201 201 201 201 200 200 200', async (api) => {
+  conform('with pagination', '201 201 201 201 200 200 200', async (api) => {
     await several(api);
     const first = await page(api, 2);
     const second = await page(api, 1, first);
@@ -104,15 +104,19 @@ export const listCases: readonly Case[] = about('list', [
     await page(api, 5);
     await page(api, 0);
   }),
-  // A page is of the version of the first one: what was created meanwhile is not in it.
-  conform('pages show one version', '201 201 201 201 200 201 201 200 200', async (api) => {
-    await several(api);
-    const first = await page(api, 2);
-    await api.post('leases', lease('bb'));
-    await api.post('leases', lease('e'));
-    await api.delete('leases/c');
-    await page(api, 10, first);
-  }),
+  // All pages are read at the revision of the first one, so objects created in between are not included.
+  conform(
+    'all pages are read at the same version',
+    '201 201 201 201 200 201 201 200 200',
+    async (api) => {
+      await several(api);
+      const first = await page(api, 2);
+      await api.post('leases', lease('bb'));
+      await api.post('leases', lease('e'));
+      await api.delete('leases/c');
+      await page(api, 10, first);
+    },
+  ),
   conform('pages and a selector', '201 201 201 201 200 200 200', async (api) => {
     await several(api);
     const path = 'leases?limit=1&labelSelector=role%3Dlock';
@@ -120,7 +124,7 @@ export const listCases: readonly Case[] = about('list', [
     const next = await api.get(
       `${path}&continue=${encodeURIComponent(body.metadata.continue ?? '')}`,
     );
-    // A token is no promise: what comes after may not be selected.
+    // A continue token does not guarantee more items: the remaining objects may not match the selector.
     const { continue: last = '' } = next.body.metadata;
     await api.get(`${path}&continue=${encodeURIComponent(last)}`);
   }),
@@ -128,7 +132,7 @@ export const listCases: readonly Case[] = about('list', [
     await several(api);
     await api.get('leases?limit=2&resourceVersion=0', { compare: ({ kind }) => kind });
   }),
-  conform('a continue token that is none', '400 400', async (api) => {
+  conform('an invalid continue token', '400 400', async (api) => {
     await api.get('leases?limit=1&continue=garbage');
     await api.get(`leases?limit=1&continue=${tampered}`);
   }),
@@ -139,7 +143,7 @@ export const listCases: readonly Case[] = about('list', [
     await api.get(`leases?limit=1&continue=${token}&resourceVersion=5`);
     await api.get(`leases?limit=1&continue=${token}&resourceVersionMatch=Exact`);
   }),
-  conform('a limit that is no number', '400 200', async (api) => {
+  conform('a limit that is not a number', '400 200', async (api) => {
     await api.get('leases?limit=many');
     await api.get('leases?limit=-1');
   }),
@@ -158,8 +162,8 @@ export const listCases: readonly Case[] = about('list', [
     await api.get(`leases?resourceVersion=${resourceVersion}&limit=5`);
     await api.get('leases');
   }),
-  // After a restore of etcd a client may know versions that do not exist yet: not an empty list.
-  conform('at a version of the future', '201 504 504', async (api) => {
+  // After a restore of etcd, a client may know versions that do not exist yet. It must get an error, not an empty list.
+  conform('at a future version', '201 504 504', async (api) => {
     await api.post('leases', lease('a'));
     await api.get(`leases?resourceVersion=${FUTURE_VERSION}&resourceVersionMatch=Exact`);
     await api.get(`leases/a?resourceVersion=${FUTURE_VERSION}`);
@@ -167,15 +171,15 @@ export const listCases: readonly Case[] = about('list', [
   ...conformEach<string>(
     {
       '400': {
-        'resourceVersion that is no number': 'resourceVersion=newest',
-        'timeoutSeconds that is no number': 'timeoutSeconds=soon',
+        'resourceVersion that is not a number': 'resourceVersion=newest',
+        'timeoutSeconds that is not a number': 'timeoutSeconds=soon',
         'an empty limit': 'limit=',
-        'a timeout that is no duration': 'timeout=soon',
+        'a timeout that is not a duration': 'timeout=soon',
       },
       '422': {
         'resourceVersionMatch alone': 'resourceVersionMatch=Exact',
         'resourceVersionMatch unknown': 'resourceVersion=1&resourceVersionMatch=About',
-        'exactly at 0': 'resourceVersion=0&resourceVersionMatch=Exact',
+        'exactly at resourceVersion 0': 'resourceVersion=0&resourceVersionMatch=Exact',
         'sendInitialEvents without watch': 'sendInitialEvents=true',
       },
       '200': {

@@ -11,7 +11,7 @@ function atVersion(resourceVersion: string | null): object {
 
 export const mergePatchCases: readonly Case[] = [
   ...about('merge patch', [
-    // The join of a queue: it cannot conflict, and others' entries stay.
+    // This is how a waiter enqueues: the patch cannot conflict, and keeps the other entries.
     conform('adds, changes and removes annotations', '201 200 200 200 200', async (api) => {
       await createLock(api);
       await api.mergePatch('leases/a', annotations({ 'queue/2': 'two' }));
@@ -33,7 +33,7 @@ export const mergePatchCases: readonly Case[] = [
         metadata: { resourceVersion },
         spec: { leaseTransitions: 1 },
       });
-      // Nothing would change: the condition holds all the same.
+      // The precondition is checked even if the patch changes nothing.
       await api.mergePatch('leases/a', { metadata: { resourceVersion } });
     }),
     conform('with the right uid', '201 200', async (api) => {
@@ -45,7 +45,7 @@ export const mergePatchCases: readonly Case[] = [
       await api.mergePatch('leases/a', { metadata: { uid: UNKNOWN_UID } });
       await api.get('leases/a');
     }),
-    conform('of a Lease that was made again', '201 200 201 422', async (api) => {
+    conform('of a recreated Lease', '201 200 201 422', async (api) => {
       const { uid } = (await createLock(api)).metadata;
       await api.delete('leases/a');
       await createLock(api);
@@ -76,10 +76,10 @@ export const mergePatchCases: readonly Case[] = [
     ...conformEach<unknown>(
       {
         '201 500 200': {
-          'with a resourceVersion that is no number': atVersion('x'),
+          'with a resourceVersion that is not a number': atVersion('x'),
         },
         '201 409 200': {
-          // The version is looked at first: a replaced lock then looks like a changed one.
+          // The resourceVersion is checked first, so a recreated lock looks like a modified one.
           'with another uid and a stale resourceVersion': {
             metadata: { uid: UNKNOWN_UID, resourceVersion: '1' },
           },
@@ -89,24 +89,25 @@ export const mergePatchCases: readonly Case[] = [
           'another name': { metadata: { name: 'b' } },
           'another namespace': { metadata: { namespace: 'elsewhere' } },
           'that is a list': [],
-          'that is a text': '"text"',
+          'that is a string': '"text"',
           'that is null': 'null',
-          'that is no JSON': '{"metadata":',
+          'that is invalid JSON': '{"metadata":',
           'that is empty': '',
         },
         '201 422 200': {
-          // Null and empty are no "any version": a mistake cannot make the write unconditional.
+          // Null and empty do not mean "any version", so a mistake cannot make the write unconditional.
           'with a resourceVersion of 0': atVersion('0'),
           'with an empty resourceVersion': atVersion(''),
           'with no resourceVersion': atVersion(null),
-          // 422, not 409 as for PUT: whoever joins must tell it from a malformed patch by its cause.
+          // The status is 422, not 409 as for PUT, so a waiter must use the cause to distinguish this from a malformed
+          // patch.
           'with another uid': { metadata: { uid: UNKNOWN_UID, annotations: { b: 'c' } } },
           'another kind': { kind: 'Pod' },
           'another apiVersion': { apiVersion: 'v1' },
           'annotations that are a list': { metadata: { annotations: [] } },
-          'annotations that are a text': { metadata: { annotations: 'x' } },
+          'annotations that are a string': { metadata: { annotations: 'x' } },
           'an annotation that is a number': annotations({ a: 7 as never }),
-          'a wrong label': { metadata: { labels: { a: 'b c' } } },
+          'an invalid label': { metadata: { labels: { a: 'b c' } } },
           'annotations beyond the limit': annotations({ a: 'x'.repeat(262_144) }),
         },
         '201 200 200': {
@@ -122,13 +123,13 @@ export const mergePatchCases: readonly Case[] = [
     ),
   ]),
   ...about('patch', [
-    conform('of a type that does not exist', '201 415 415', async (api) => {
+    conform('with an unsupported content type', '201 415 415', async (api) => {
       await createLock(api);
       const headers = { 'content-type': 'application/json' };
       await api.send('PATCH', 'leases/a', {}, { headers });
       await api.send('PATCH', 'leases/a', {}, { headers: { 'content-type': 'text/plain' } });
     }),
-    conform('a type with a parameter', '201 200', async (api) => {
+    conform('with a content type parameter', '201 200', async (api) => {
       await createLock(api);
       const headers = { 'content-type': 'application/merge-patch+json; charset=utf-8' };
       await api.send('PATCH', 'leases/a', annotations({ a: 'b' }), { headers });

@@ -5,8 +5,8 @@ import { configMap, HELD, lease, namespaceObject, type ApiObject } from '../obje
 const NAMESPACES = '/api/v1/namespaces';
 
 /**
- * Makes the case's namespace terminate. A finalizer on a Lease keeps it so: the real server under
- * test has no namespace controller, the embedded one would empty it at once.
+ * Puts the case's namespace into the Terminating phase. A Lease with a finalizer keeps it there: the real test cluster
+ * has no namespace controller, but the embedded server would delete the namespace immediately.
  */
 async function terminate(api: Conversation): Promise<void> {
   await api.post('leases', lease('kept', HELD, { finalizers: ['example.com/keep'] }));
@@ -28,7 +28,7 @@ function withoutConditions(body: ApiObject): unknown {
 }
 
 export const namespaceCases: readonly Case[] = about('namespace', [
-  conform('that exists', '200 409 200', async (api) => {
+  conform('get, create and patch of an existing namespace', '200 409 200', async (api) => {
     const path = `${NAMESPACES}/${api.namespace}`;
     await api.get(path);
     await api.post(NAMESPACES, namespaceObject(api.namespace));
@@ -43,7 +43,7 @@ export const namespaceCases: readonly Case[] = about('namespace', [
     const finalized = { ...body, spec: { finalizers: [] } };
     await api.put(`${NAMESPACES}/${name}/finalize`, finalized, { unrecorded: true });
   }),
-  conform('names that cannot be', '422 422 422 422', async (api) => {
+  conform('invalid names', '422 422 422 422', async (api) => {
     await api.post(NAMESPACES, namespaceObject('Upper'));
     await api.post(NAMESPACES, namespaceObject('a.b'));
     await api.post(NAMESPACES, namespaceObject('x'.repeat(64)));
@@ -57,7 +57,7 @@ export const namespaceCases: readonly Case[] = about('namespace', [
     await api.post('leases', lease('a'));
   }),
   // Unlike a Lease, a namespace is not created by PUT.
-  conform('of a missing one', '404 404 404 404', async (api) => {
+  conform('requests for a missing namespace', '404 404 404 404', async (api) => {
     const path = `${NAMESPACES}/does-not-exist`;
     await api.get(path);
     await api.delete(path);
@@ -75,7 +75,7 @@ export const namespaceCases: readonly Case[] = about('namespace', [
     const accept = 'application/json;as=Table;v=v1;g=meta.k8s.io';
     await api.get(`${NAMESPACES}/${api.namespace}`, { headers: { accept } });
   }),
-  // Locks cannot be taken any more, but those that are held can be renewed and released.
+  // New locks cannot be acquired, but held locks can still be renewed and released.
   conform('terminating', '201 201 200 403 403 403 200 403 200', async (api) => {
     await api.post('leases', lease('a', HELD));
     await terminate(api);

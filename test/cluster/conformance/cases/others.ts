@@ -49,7 +49,7 @@ function service(name: string, spec: object = {}): object {
   };
 }
 
-/** Addresses are each server's own. */
+/** Masks the cluster IPs, which differ between the servers. */
 function withoutAddresses(body: ApiObject): unknown {
   if (typeof body.spec !== 'object') return body;
   return { ...body, spec: { ...body.spec, clusterIP: '', clusterIPs: [] } };
@@ -69,7 +69,7 @@ export const otherCases: readonly Case[] = [
       await api.get('events.events.k8s.io/a');
     }),
     // Both groups are views of the same objects.
-    conform('of one group read in the other', '201 200 201 200', async (api) => {
+    conform('created in one API group and read in the other', '201 200 201 200', async (api) => {
       await api.post('events', coreEvent('a', api.namespace, 'lock'));
       await api.get('events.events.k8s.io/a');
       await api.post('events.events.k8s.io', newEvent('b', api.namespace, 'lock'));
@@ -86,7 +86,7 @@ export const otherCases: readonly Case[] = [
       await api.get('events?fieldSelector=message%3Dx');
       await api.get('events.events.k8s.io?fieldSelector=regarding.name%3Dlock');
     }),
-    conform('of another namespace than its object', '422 201', async (api) => {
+    conform('in a different namespace than its object', '422 201', async (api) => {
       await api.post('events', coreEvent('a', 'elsewhere', 'lock'));
       await api.post('events.events.k8s.io', newEvent('b', 'elsewhere', 'lock'));
     }),
@@ -134,7 +134,7 @@ export const otherCases: readonly Case[] = [
       await api.put('configmaps/a', configMap('a', { one: '1' }));
       await api.get('configmaps/a');
     }),
-    conform('an unusable key and a wrong type', '422 400', async (api) => {
+    conform('an invalid key and a wrong type', '422 400', async (api) => {
       await api.post('configmaps', configMap('a', { 'a b': '1' }));
       await api.post('configmaps', configMap('a', { a: 1 }));
     }),
@@ -167,8 +167,9 @@ export const otherCases: readonly Case[] = [
       await api.put('services/a', service('a'), ADDRESSES);
       await api.get('services/a', ADDRESSES);
     }),
-    // That the real one gives such a Service no address family and no managed fields is nobody's wish.
-    conform('PUT of a status creates, too', '201 200', async (api) => {
+    // Only kind and name are compared. kube-apiserver gives such a Service no IP family and no managedFields, a quirk
+    // that is not emulated.
+    conform('PUT of the status also creates', '201 200', async (api) => {
       const compare = ({ kind, metadata: { name } }: ApiObject): object => ({ kind, name });
       await api.put('services/a/status', service('a'), { compare });
       await api.get('services/a', { compare });
@@ -178,14 +179,12 @@ export const otherCases: readonly Case[] = [
       await api.get('services/a', ADDRESSES);
       await api.delete('services/a', undefined, ADDRESSES);
     }),
-    conform('a selector is moved', '201 200', async (api) => {
+    conform('patching the selector', '201 200', async (api) => {
       await api.post('services', service('a'), ADDRESSES);
       await api.mergePatch('services/a', { spec: { selector: { role: 'leader' } } }, ADDRESSES);
     }),
-    conform('without an address', '201', (api) =>
-      api.post('services', service('a', { clusterIP: 'None' })),
-    ),
-    conform('names and ports that cannot be', '201 422 422 422', async (api) => {
+    conform('headless', '201', (api) => api.post('services', service('a', { clusterIP: 'None' }))),
+    conform('invalid names and ports', '201 422 422 422', async (api) => {
       await api.post('services', service('1a'), ADDRESSES);
       await api.post('services', service('A'));
       await api.post('services', service('a', { ports: [] }));
@@ -193,7 +192,7 @@ export const otherCases: readonly Case[] = [
     }),
   ]),
   ...about('review', [
-    conform('may I', '201', (api) =>
+    conform('SelfSubjectAccessReview', '201', (api) =>
       api.post(
         `${AUTHORIZATION}/selfsubjectaccessreviews`,
         {
@@ -211,14 +210,14 @@ export const otherCases: readonly Case[] = [
         { compare: ({ kind, apiVersion, spec, status }) => ({ kind, apiVersion, spec, status }) },
       ),
     ),
-    conform('may I, about nothing', '422', (api) =>
+    conform('SelfSubjectAccessReview without attributes', '422', (api) =>
       api.post(`${AUTHORIZATION}/selfsubjectaccessreviews`, {
         apiVersion: 'authorization.k8s.io/v1',
         kind: 'SelfSubjectAccessReview',
         spec: {},
       }),
     ),
-    conform('what may I', '201', async (api) => {
+    conform('SelfSubjectRulesReview', '201', async (api) => {
       await api.post(
         `${AUTHORIZATION}/selfsubjectrulesreviews`,
         {
@@ -227,7 +226,7 @@ export const otherCases: readonly Case[] = [
           spec: { namespace: api.namespace },
         },
         {
-          // The real one adds what everybody may; the admin's own rule is the one that matters.
+          // kube-apiserver adds the default rules for all users. Only the admin's wildcard rule is compared.
           compare: ({ kind, apiVersion, spec, status }) => {
             const { resourceRules, incomplete } = status as {
               resourceRules: { verbs: string[] }[];

@@ -2,7 +2,10 @@ import { about, type Case, conform } from '../case.ts';
 import type { Conversation } from '../conversation.ts';
 import { HELD, lease, type ApiObject } from '../objects.ts';
 
-/** A Pod of a missing ServiceAccount is refused, and no controller makes the default one. */
+/**
+ * Creates the default ServiceAccount. Pods are rejected without it, and the real test cluster has no controller to
+ * create it.
+ */
 async function prepare(api: Conversation): Promise<void> {
   const account = { apiVersion: 'v1', kind: 'ServiceAccount', metadata: { name: 'default' } };
   await api.post('serviceaccounts', account, { unrecorded: true });
@@ -18,8 +21,8 @@ function pod(name: string, spec: object = {}, metadata: object = {}): object {
 }
 
 /**
- * What the embedded server answers like the real one. Left out are what defaulting and admission
- * add to the spec (tokens, tolerations, policies), the conditions, and who manages which field.
+ * The fields of a Pod that the embedded server emulates. Omitted are the conditions, managedFields, and the spec fields
+ * added by defaulting and admission (tokens, tolerations, policies).
  */
 function essentials(body: ApiObject): unknown {
   if (body.kind === 'Status') return body;
@@ -79,14 +82,14 @@ export const podCases: readonly Case[] = about('pod', [
     await api.post('pods', pod('a', ON_NODE), COMPARE);
     await api.mergePatch('pods/a/status', { status: { phase: 'Running' } }, COMPARE);
     await api.get('pods/a/status', COMPARE);
-    // Through the main resource the status is not written, through the status nothing else.
+    // A write to the main resource does not change the status, which only the status subresource can write.
     await api.mergePatch('pods/a', { status: { phase: 'Failed' } }, COMPARE);
     await api.mergePatch('pods/a/status', { metadata: { labels: { a: 'b' } } }, COMPARE);
     await api.mergePatch('pods/b/status', { status: { phase: 'Running' } }, COMPARE);
   }),
-  // Nothing but the kubelet may say that the containers have stopped, so a bound Pod stays.
+  // Only the kubelet can confirm that the containers have stopped, so a scheduled Pod is not removed immediately.
   conform(
-    'deletion of one on a node waits for the kubelet',
+    'deletion of a scheduled Pod waits for the kubelet',
     '201 200 200 200 200 200 404',
     async (api) => {
       await prepare(api);
@@ -99,13 +102,13 @@ export const podCases: readonly Case[] = about('pod', [
       await api.get('pods/a', COMPARE);
     },
   ),
-  conform('deletion of one on no node', '201 200 404', async (api) => {
+  conform('deletion of an unscheduled Pod', '201 200 404', async (api) => {
     await prepare(api);
     await api.post('pods', pod('a'), COMPARE);
     await api.delete('pods/a', undefined, COMPARE);
     await api.get('pods/a', COMPARE);
   }),
-  conform('deletion of one that has ended', '201 200 200 404', async (api) => {
+  conform('deletion of a completed Pod', '201 200 200 404', async (api) => {
     await prepare(api);
     await api.post('pods', pod('a', ON_NODE), COMPARE);
     await api.mergePatch('pods/a/status', { status: { phase: 'Succeeded' } }, COMPARE);
@@ -135,7 +138,7 @@ export const podCases: readonly Case[] = about('pod', [
     await api.get('pods?fieldSelector=status.phase%21%3DRunning%2Cmetadata.name%3Db', COMPARE);
     await api.get('pods?fieldSelector=spec.image%3Dx', COMPARE);
   }),
-  conform('a watch by its phase', '201 200 200 200', async (api) => {
+  conform('a watch with a selector on status.phase', '201 200 200 200', async (api) => {
     await prepare(api);
     const { body } = await api.post('pods', pod('a', ON_NODE), COMPARE);
     const { resourceVersion } = body.metadata;
@@ -147,7 +150,7 @@ export const podCases: readonly Case[] = about('pod', [
     await api.mergePatch('pods/a/status', { status: { phase: 'Failed' } }, COMPARE);
     await watch.take(2);
   }),
-  // The garbage collector acts later, and elsewhere: the deletion itself leaves the Lease alone.
+  // Garbage collection is asynchronous: the DELETE request itself does not remove the Lease.
   conform('owns a Lease', '201 201 200 200', async (api) => {
     await prepare(api);
     const { body } = await api.post('pods', pod('a', ON_NODE), COMPARE);

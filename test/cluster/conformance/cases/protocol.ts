@@ -3,7 +3,7 @@ import { HELD, lease, type ApiObject } from '../objects.ts';
 
 const GROUP = '/apis/coordination.k8s.io/v1';
 
-/** Fields that both must have; the values are each server's own. */
+/** Compares only field names and types, because the values differ between the servers. */
 function keysOf(body: ApiObject): unknown {
   return Object.fromEntries(Object.entries(body).map(([key, value]) => [key, typeof value]));
 }
@@ -13,7 +13,7 @@ interface Resource {
   readonly verbs: readonly string[];
 }
 
-/** The resources that both must have, without what only the real storage has. */
+/** Selects the resources that both servers must have, without `storageVersionHash`, which only kube-apiserver sets. */
 function served(names: readonly string[]): (body: ApiObject) => unknown {
   return (body) => {
     const resources = (body.resources as Resource[] | undefined) ?? [];
@@ -70,10 +70,10 @@ export const protocolCases: readonly Case[] = [
       {
         '400': {
           'malformed JSON': ['{"metadata":', 'application/json'],
-          'no JSON': ['hello', 'application/json'],
+          'plain text': ['hello', 'application/json'],
           empty: ['', 'application/json'],
           'a list': ['[]', 'application/json'],
-          'JSON twice': ['{}{}', 'application/json'],
+          'two JSON documents': ['{}{}', 'application/json'],
         },
         '422': {
           // Read as an empty object.
@@ -127,7 +127,7 @@ export const protocolCases: readonly Case[] = [
     conform('/api', '200', (api) =>
       api.get('/api', { compare: ({ kind, versions }) => ({ kind, versions }) }),
     ),
-    conform('the groups that both have', '200', async (api) => {
+    conform('the API groups that both servers have', '200', async (api) => {
       const names = ['authorization.k8s.io', 'coordination.k8s.io', 'events.k8s.io'];
       interface Group {
         readonly name: string;

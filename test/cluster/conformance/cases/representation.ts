@@ -20,18 +20,18 @@ export const representationCases: readonly Case[] = about('represent', [
         'a Table with whole objects': ['leases?includeObject=Object', TABLE],
         'a Table without objects': ['leases?includeObject=None', TABLE],
         'a page as Table': ['leases?limit=1', TABLE],
-        'what kubectl accepts': ['leases', `${TABLE},application/json`],
+        'the Accept header of kubectl': ['leases', `${TABLE},application/json`],
         'a Lease as PartialObjectMetadata': ['leases/a', PARTIAL],
         'a list as PartialObjectMetadataList': ['leases', PARTIAL_LIST],
-        'as an unknown kind, or plainly': [
+        'as an unknown kind with JSON as fallback': [
           'leases/a',
           'application/json;as=Chair;v=v1;g=meta.k8s.io,application/json',
         ],
-        'as anything': ['leases/a', '*/*'],
-        'as a browser asks': ['leases/a', 'text/html,application/xhtml+xml,*/*;q=0.8'],
+        'Accept */*': ['leases/a', '*/*'],
+        'the Accept header of a browser': ['leases/a', 'text/html,application/xhtml+xml,*/*;q=0.8'],
       },
       '201 201 400': {
-        'a Table of unknown objects': ['leases?includeObject=Half', TABLE],
+        'a Table with an invalid includeObject': ['leases?includeObject=Half', TABLE],
       },
       '201 201 404': {
         'a missing Lease as Table': ['leases/c', TABLE],
@@ -41,7 +41,7 @@ export const representationCases: readonly Case[] = about('represent', [
         'a Lease as PartialObjectMetadataList': ['leases/a', PARTIAL_LIST],
         'as an unknown kind': ['leases', 'application/json;as=Chair;v=v1;g=meta.k8s.io'],
         'as HTML': ['leases/a', 'text/html'],
-        'as any application': ['leases/a', 'application/*'],
+        'Accept application/*': ['leases/a', 'application/*'],
       },
     },
     async (api, [path, accept]) => {

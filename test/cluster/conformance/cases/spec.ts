@@ -2,7 +2,7 @@ import { about, type Case, conform, conformEach } from '../case.ts';
 import { HELD, lease, RENEWED } from '../objects.ts';
 
 export const specCases: readonly Case[] = about('spec', [
-  // Each is refused or stored in the same way by POST, PUT, merge patch and strategic patch.
+  // Each spec is sent by POST, PUT, merge patch and strategic patch.
   ...conformEach<Readonly<Record<string, unknown>>>(
     {
       '201 201 200 200 200': {
@@ -18,8 +18,8 @@ export const specCases: readonly Case[] = about('spec', [
         'time of the year 9999': { renewTime: '9999-12-31T23:59:59.999999Z' },
         'time before 1970': { renewTime: '1969-12-31T23:59:59.999999Z' },
         'time that is null': { renewTime: null },
-        // Their gates are off: what a client writes is dropped without a word, yet noted as its own, so
-        // that managedFields prove nothing about what a Lease holds.
+        // The feature gates of these fields are off. The values are silently dropped but still recorded in
+        // managedFields, so managedFields do not prove that a Lease has a field.
         strategy: { strategy: 'OldestEmulationVersion' },
         'preferred holder': { preferredHolder: 'other' },
         'strategy and preferred holder': { strategy: 'a.b/c', preferredHolder: 'other' },
@@ -28,18 +28,18 @@ export const specCases: readonly Case[] = about('spec', [
         'duration 0': { leaseDurationSeconds: 0 },
         'negative duration': { leaseDurationSeconds: -1 },
         'negative transitions': { leaseTransitions: -1 },
-        'two mistakes at once': { leaseTransitions: -1, leaseDurationSeconds: 0 },
+        'two invalid fields': { leaseTransitions: -1, leaseDurationSeconds: 0 },
       },
       '400 201 400 422 422': {
-        // Beyond 32 bits it wraps around, in a strategic patch alone.
+        // Only a strategic patch lets a value above 32 bits overflow.
         'duration 2147483648': { leaseDurationSeconds: 2_147_483_648 },
         'duration with a fraction': { leaseDurationSeconds: 1.5 },
         'duration as text': { leaseDurationSeconds: '15' },
         'transitions as text': { leaseTransitions: 'many' },
         'holder that is a number': { holderIdentity: 7 },
         'holder that is an object': { holderIdentity: {} },
-        // Date.toISOString() gives three digits, and a renewal with it would be refused.
-        'time of no fraction': { renewTime: '2024-05-06T07:08:09Z' },
+        // `Date.toISOString()` has three fraction digits, so a renewal that used it would be rejected.
+        'time without a fraction': { renewTime: '2024-05-06T07:08:09Z' },
         'time of 3 digits': { renewTime: '2024-05-06T07:08:09.123Z' },
         'time of 7 digits': { renewTime: '2024-05-06T07:08:09.1234567Z' },
         'time of 9 digits': { renewTime: '2024-05-06T07:08:09.123456789Z' },
@@ -61,13 +61,13 @@ export const specCases: readonly Case[] = about('spec', [
     },
   ),
   ...conformEach<unknown>(
-    { '400': { 'that is a text': 'held', 'that is a list': [] } },
+    { '400': { 'that is a string': 'held', 'that is a list': [] } },
     async (api, spec) => api.post('leases', { ...lease('a'), spec }),
   ),
-  conform('a field in another case', '201', (api) =>
+  conform('field names with different capitalization', '201', (api) =>
     api.post('leases', lease('a', { HolderIdentity: 'me', RENEWTIME: RENEWED })),
   ),
-  conform('a field twice', '201 400', async (api) => {
+  conform('a duplicate field', '201 400', async (api) => {
     const text =
       '{"apiVersion":"coordination.k8s.io/v1","kind":"Lease","metadata":{"name":"a"},' +
       '"spec":{"holderIdentity":"one","holderIdentity":"two"}}';
@@ -86,7 +86,7 @@ export const specCases: readonly Case[] = about('spec', [
     const path = 'leases?fieldValidation=Strict';
     await api.post(path, { ...lease('a', { ...HELD, surprise: 1 }), more: true });
   }),
-  conform('unknown fields, a validation that does not exist', '422', (api) =>
+  conform('unknown fields, an invalid fieldValidation value', '422', (api) =>
     api.post('leases?fieldValidation=Maybe', lease('a', HELD)),
   ),
   conform('unknown fields in PUT, Strict', '201 400', async (api) => {

@@ -29,9 +29,9 @@ export const strategicPatchCases: readonly Case[] = about('strategic patch', [
       metadata: { annotations: { $patch: 'replace', only: 'this' } },
     });
   }),
-  // Lists that merge: owners by uid, finalizers as a set.
+  // These lists are merged: ownerReferences by uid, finalizers as a set.
   conform('merges owners and finalizers', '201 200 200', async (api) => {
-    // Of a kind that no garbage collector here looks for.
+    // No garbage collector in these tests checks owners of kind Node.
     const owner = { apiVersion: 'v1', kind: 'Node', name: 'p', uid: UNKNOWN_UID };
     const finalizers = ['example.com/one'];
     await api.post('leases', lease('a', HELD, { finalizers, ownerReferences: [owner] }));
@@ -55,7 +55,7 @@ export const strategicPatchCases: readonly Case[] = about('strategic patch', [
     await createLock(api);
     await api.strategicPatch('leases/a', []);
   }),
-  conform('that is no JSON', '201 400', async (api) => {
+  conform('that is invalid JSON', '201 400', async (api) => {
     await createLock(api);
     await api.strategicPatch('leases/a', '{"spec":');
   }),

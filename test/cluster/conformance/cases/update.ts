@@ -11,7 +11,7 @@ import {
   type ApiObject,
 } from '../objects.ts';
 
-/** Creates the Lease `a` and gives it as it was answered. */
+/** Creates the Lease `a` and returns the response body. */
 async function held(api: Conversation): Promise<ApiObject> {
   return (await api.post('leases', lease('a', HELD))).body;
 }
@@ -31,13 +31,13 @@ export const updateCases: readonly Case[] = [
       await api.put('leases/a', lease('a', HELD, { uid, resourceVersion }));
       await api.get('leases/a');
     }),
-    // An unconditional write does not exist for Leases: it would overwrite a new holder.
+    // Leases do not allow unconditional updates, which could overwrite a new holder.
     conform('without a resourceVersion', '201 422 422', async (api) => {
       const { uid } = (await held(api)).metadata;
       await api.put('leases/a', lease('a', renewed));
       await api.put('leases/a', lease('a', renewed, { uid }));
     }),
-    // A late renewal of a released lock would bring it back: every PUT must carry the uid.
+    // A late renewal would recreate a released lock, so every PUT must include the uid.
     conform('of a missing Lease creates it', '201 200', async (api) => {
       await api.put('leases/a', lease('a', HELD));
       await api.get('leases/a');
@@ -62,22 +62,22 @@ export const updateCases: readonly Case[] = [
       await api.put('leases/a', lease('a', { leaseDurationSeconds: 0 }));
       await api.put('leases/A_b', lease('A_b', HELD));
     }),
-    // With the version alone, the lock is back in the hands of who had lost it.
+    // Without the uid, the PUT recreates the Lease and returns the lock to a holder that had lost it.
     conform('of a deleted Lease by its last version', '201 200 409 201', async (api) => {
       const { uid, resourceVersion } = (await held(api)).metadata;
       await api.delete('leases/a');
       await api.put('leases/a', lease('a', renewed, { uid, resourceVersion }));
       await api.put('leases/a', lease('a', renewed, { resourceVersion }));
     }),
-    conform('of a Lease that was made again', '201 200 201 409 409', async (api) => {
+    conform('of a recreated Lease', '201 200 201 409 409', async (api) => {
       const { uid, resourceVersion } = (await held(api)).metadata;
       await api.delete('leases/a');
       await held(api);
       await api.put('leases/a', lease('a', renewed, { uid, resourceVersion }));
       await api.put('leases/a', lease('a', renewed, { resourceVersion }));
     }),
-    // A heartbeat that changes nothing is no heartbeat: a renewal must change renewTime.
-    conform('the same again keeps the resourceVersion', '201 200 200 200', async (api) => {
+    // A write that changes nothing is invisible to watchers, so a renewal must change renewTime.
+    conform('an identical update keeps the resourceVersion', '201 200 200 200', async (api) => {
       const made = await held(api);
       await api.put('leases/a', made);
       await api.put(
@@ -86,7 +86,7 @@ export const updateCases: readonly Case[] = [
       );
       await api.get('leases/a');
     }),
-    conform('what is left out is removed', '201 200 200', async (api) => {
+    conform('omitted fields are removed', '201 200 200', async (api) => {
       const { body } = await api.post(
         'leases',
         lease('a', HELD, { labels: { a: 'b' }, annotations: { c: 'd' } }),
@@ -108,7 +108,7 @@ export const updateCases: readonly Case[] = [
         await api.get('leases/a');
       },
     ),
-    // The guard reads there when the holder's fields were last written, and by whom.
+    // The guard reads from managedFields when the holder's fields were last written, and by which manager.
     conform('by several field managers in turn', '201 200 200 200 200 200 200', async (api) => {
       await held(api);
       const by = (manager: string): string => `leases/a?fieldManager=${manager}`;
@@ -122,14 +122,14 @@ export const updateCases: readonly Case[] = [
     ...conformEach<object>(
       {
         '201 409 200': {
-          'a resourceVersion of the future': { resourceVersion: FUTURE_VERSION },
+          'a future resourceVersion': { resourceVersion: FUTURE_VERSION },
           'another uid': { uid: UNKNOWN_UID },
-          // The uid is looked at first, unlike in a patch.
+          // Unlike in a patch, the uid is checked first.
           'another uid and a stale resourceVersion': { uid: UNKNOWN_UID, resourceVersion: '1' },
         },
         '201 500 200': {
-          // 500, which looks like doubt about the outcome, though nothing can have been written.
-          'a resourceVersion that is no number': { resourceVersion: 'newest' },
+          // The status 500 suggests an unknown outcome, although nothing can have been written.
+          'a resourceVersion that is not a number': { resourceVersion: 'newest' },
         },
         '201 400 200': {
           'the name of another object': { name: 'b' },
@@ -137,7 +137,7 @@ export const updateCases: readonly Case[] = [
           'the namespace of another object': { namespace: 'elsewhere' },
         },
         '201 200 200': {
-          'managedFields of its own making': { managedFields: [FORGED] },
+          'forged managedFields': { managedFields: [FORGED] },
           'managedFields emptied': { managedFields: [{}] },
           creationTimestamp: { creationTimestamp: '2020-01-01T00:00:00Z' },
           generateName: { generateName: 'made-' },
@@ -148,8 +148,8 @@ export const updateCases: readonly Case[] = [
           'a resourceVersion of 0': { resourceVersion: '0' },
           deletionTimestamp: { deletionTimestamp: '2020-01-01T00:00:00Z' },
           deletionGracePeriodSeconds: { deletionGracePeriodSeconds: 5 },
-          'wrong labels': { labels: { 'a b': 'c d' } },
-          'wrong annotations': { annotations: { 'a b': 'c d' } },
+          'invalid labels': { labels: { 'a b': 'c d' } },
+          'invalid annotations': { annotations: { 'a b': 'c d' } },
         },
       },
       async (api, change) => {

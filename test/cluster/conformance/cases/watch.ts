@@ -12,7 +12,7 @@ function isBookmark(event: WatchEvent): boolean {
   return event.type === 'BOOKMARK';
 }
 
-/** Proves that nothing more was delivered before it: events of one watch are in order. */
+/** Watch events are ordered, so receiving the sentinel proves that no earlier event is still pending. */
 function isSentinel(event: WatchEvent): boolean {
   return event.object.metadata.name === 'sentinel';
 }
@@ -26,7 +26,7 @@ export const watchCases: readonly Case[] = about('watch', [
     await api.delete('leases/a');
     await watch.take(3);
   }),
-  conform('what has happened since a version', '201 200 200 201 200', async (api) => {
+  conform('replays the changes since a version', '201 200 200 201 200', async (api) => {
     const version = await create(api, 'a');
     await api.mergePatch('leases/a', { spec: { renewTime: RENEWED_LATER } });
     await api.delete('leases/a');
@@ -41,7 +41,7 @@ export const watchCases: readonly Case[] = about('watch', [
     await create(api, 'b');
     await watch.take(1);
   }),
-  conform('from 0 begins with what is there', '201 201 200 201', async (api) => {
+  conform('from version 0 begins with the existing objects', '201 201 200 201', async (api) => {
     await create(api, 'b');
     await create(api, 'a');
     await seenByCache(api);
@@ -50,7 +50,7 @@ export const watchCases: readonly Case[] = about('watch', [
     await create(api, 'c');
     await watch.take(1);
   }),
-  conform('without a version begins with what is there', '201 200 200', async (api) => {
+  conform('without a version begins with the existing objects', '201 200 200', async (api) => {
     await create(api, 'a');
     await seenByCache(api);
     const watch = await api.watch('leases');
@@ -77,7 +77,7 @@ export const watchCases: readonly Case[] = about('watch', [
     await api.delete('leases/a');
     await watch.take(3);
   }),
-  // The old form, still served.
+  // The legacy form, which is still supported.
   conform('one name by the path of the object', '201 200 201 200', async (api) => {
     const version = await create(api, 'a');
     const watch = await api.watch(`leases/a?resourceVersion=${version}`);
@@ -85,7 +85,7 @@ export const watchCases: readonly Case[] = about('watch', [
     await api.delete('leases/a');
     await watch.take(1);
   }),
-  conform('by the old watch path', '201 200 200 201 200', async (api) => {
+  conform('by the legacy watch path', '201 200 200 201 200', async (api) => {
     const version = await create(api, 'a');
     const base = `/apis/coordination.k8s.io/v1/watch/namespaces/${api.namespace}/leases`;
     const all = await api.watch(`${base}?resourceVersion=${version}`);
@@ -104,7 +104,7 @@ export const watchCases: readonly Case[] = about('watch', [
     await api.delete('leases/a');
     await watch.take(1);
   }),
-  // To a watcher with a selector, an object that stops matching is deleted, as it last matched.
+  // When an object stops matching the selector, the watch gets a DELETED event with its last matching state.
   conform(
     'an object that starts and stops to match a label',
     '201 200 200 200 200 200 201',
@@ -127,7 +127,7 @@ export const watchCases: readonly Case[] = about('watch', [
     await api.mergePatch('leases/a', { metadata: { labels: { part: null } } });
     await watch.take(1);
   }),
-  conform('a write that changes nothing is no event', '201 200 200 200 200 201', async (api) => {
+  conform('a no-op write produces no event', '201 200 200 200 200 201', async (api) => {
     const version = await create(api, 'a');
     const watch = await api.watch(`leases?resourceVersion=${version}`);
     await api.mergePatch('leases/a', { spec: { renewTime: HELD.renewTime } });
@@ -136,7 +136,7 @@ export const watchCases: readonly Case[] = about('watch', [
     await create(api, 'sentinel');
     await watch.until(isSentinel);
   }),
-  conform('a refused write is no event', '201 200 409 422 409 201', async (api) => {
+  conform('a rejected write produces no event', '201 200 409 422 409 201', async (api) => {
     const version = await create(api, 'a');
     const watch = await api.watch(`leases?resourceVersion=${version}`);
     await api.post('leases', lease('a'));
@@ -145,7 +145,7 @@ export const watchCases: readonly Case[] = about('watch', [
     await create(api, 'sentinel');
     await watch.until(isSentinel);
   }),
-  // The version of a DELETED event is that of the deletion: a watch continues behind it.
+  // A DELETED event has the resourceVersion of the deletion, so a watch can resume after it.
   conform('continues from a DELETED event', '201 200 200 201 200', async (api) => {
     const version = await create(api, 'a');
     const watch = await api.watch(`leases?resourceVersion=${version}`);
@@ -177,7 +177,7 @@ export const watchCases: readonly Case[] = about('watch', [
     await api.put('leases/b', lease('b', HELD));
     await watch.take(1);
   }),
-  conform('two at once see the same', '201 200 200 200 201', async (api) => {
+  conform('two concurrent watches get the same events', '201 200 200 200 201', async (api) => {
     const version = await create(api, 'a');
     const path = `leases?resourceVersion=${version}`;
     const watches = [await api.watch(path), await api.watch(path)];
@@ -206,14 +206,14 @@ export const watchCases: readonly Case[] = about('watch', [
     const watch = await api.watch(`leases?${INITIAL}`, { headers: { accept } });
     await watch.take(2);
   }),
-  // After a restore of etcd: 200 and silence, so only polling finds out.
-  conform('from a version of the future is silent', '201 200 201', async (api) => {
+  // This can happen after a restore of etcd. The watch returns 200 and no events, so only polling detects it.
+  conform('from a future version delivers no events', '201 200 201', async (api) => {
     await create(api, 'a');
     const watch = await api.watch(`leases?resourceVersion=${FUTURE_VERSION}&timeoutSeconds=1`);
     await create(api, 'b');
     await watch.untilEnd();
   }),
-  conform('initial events not older than a version of the future', '201 200', async (api) => {
+  conform('initial events not older than a future version', '201 200', async (api) => {
     await create(api, 'a');
     const watch = await api.watch(
       `leases?resourceVersion=${FUTURE_VERSION}&timeoutSeconds=1&${INITIAL}`,
@@ -248,7 +248,7 @@ export const watchCases: readonly Case[] = about('watch', [
     }
     await watch.take(100);
   }),
-  // A second of waiting, as for the one before: there is no other way to see an end.
+  // This case has to wait for one second, because the timeout cannot be observed otherwise.
   conform('ends after timeoutSeconds', '201 200', async (api) => {
     const version = await create(api, 'a');
     const watch = await api.watch(`leases?resourceVersion=${version}&timeoutSeconds=1`);
@@ -257,7 +257,7 @@ export const watchCases: readonly Case[] = about('watch', [
   ...conformEach<string>(
     {
       '500': {
-        'resourceVersion that is no number': 'resourceVersion=newest',
+        'resourceVersion that is not a number': 'resourceVersion=newest',
         'resourceVersion that is negative': 'resourceVersion=-1',
       },
       '422': {
@@ -265,7 +265,7 @@ export const watchCases: readonly Case[] = about('watch', [
         'resourceVersionMatch Exact':
           'resourceVersion=1&resourceVersionMatch=Exact&sendInitialEvents=true',
         'sendInitialEvents without a match': 'sendInitialEvents=true',
-        'sendInitialEvents that is no boolean': 'sendInitialEvents=perhaps',
+        'sendInitialEvents that is not a boolean': 'sendInitialEvents=perhaps',
         'a continue token': 'continue=abc',
       },
       '200': {
@@ -275,7 +275,7 @@ export const watchCases: readonly Case[] = about('watch', [
       '400': {
         'a label selector that is malformed': 'labelSelector=%3D%3D',
         'a field that is not supported': 'fieldSelector=spec.holderIdentity%3Dme',
-        'timeoutSeconds that is no number': 'timeoutSeconds=soon',
+        'timeoutSeconds that is not a number': 'timeoutSeconds=soon',
       },
     },
     (api, query) => api.get(`leases?watch=true&${query}`),
@@ -288,7 +288,7 @@ export const watchCases: readonly Case[] = about('watch', [
     await create(api, 'c');
     await watch.take(1);
   }),
-  // Both send one before the watch ends, so that the client can go on from there.
+  // Both servers send a bookmark before the watch ends, so that the client can resume from it.
   conform('a bookmark before the end', '201 200', async (api) => {
     const version = await create(api, 'a');
     const path = `leases?resourceVersion=${version}&allowWatchBookmarks=true&timeoutSeconds=5`;
@@ -298,8 +298,8 @@ export const watchCases: readonly Case[] = about('watch', [
   ...conformEach<string>(
     {
       '201 200': {
-        'initial events that nobody asked for end with a bookmark': '',
-        'the same from version 0': '&resourceVersion=0',
+        'implicit initial events end with a bookmark': '',
+        'implicit initial events from version 0 end with a bookmark': '&resourceVersion=0',
       },
     },
     async (api, query) => {
@@ -309,7 +309,7 @@ export const watchCases: readonly Case[] = about('watch', [
       await watch.until(isBookmark);
     },
   ),
-  // How a waiter learns that the lock is free: the bookmark comes although the Lease is missing.
+  // This is how a waiter learns that the lock is free: the bookmark arrives although the Lease does not exist.
   conform('initial events of a Lease that is missing', '201 200 201', async (api) => {
     await create(api, 'other');
     const watch = await api.watch(`leases?fieldSelector=metadata.name%3Da&${INITIAL}`);
