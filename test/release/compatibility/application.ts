@@ -1,6 +1,6 @@
 /**
- * A process of an application, written for the released version: does what the test asks for, with the library whose index
- * it is given. `Application` is the other end.
+ * An application process that uses only the released API. It loads the given version of the library and runs the
+ * commands that the test sends through the class `Application`.
  */
 import { once } from 'node:events';
 import type * as Library from '../../../src/index.ts';
@@ -10,24 +10,24 @@ import { Contention, type Locks } from './contention.ts';
 import { HistoryWriter, monotonic } from '../../cluster/chaos/history.ts';
 
 export interface ApplicationSettings {
-  /** The library's index. */
+  /** The path of the library's entry point. */
   readonly library: string;
   readonly kubeconfig: string;
   readonly identity: string;
   readonly ttlSeconds: number;
-  /** The name of the lock servers that have its locks. Without, they are in Leases. */
+  /** The service name of the lock servers to use. By default, locks are stored in Leases. */
   readonly lockServers?: string;
-  /** For tests in which no leader dies: no stall can end its terms. */
+  /** For tests in which no leader dies: makes terms so long that no stall can end them. */
   readonly hasLongTerms?: boolean;
-  /** The first two releases do not have it. */
+  /** The first two releases do not have this option. */
   readonly restAfter?: string;
-  /** When its daily jobs are due. */
+  /** The schedule of the daily jobs. */
   readonly cron: string;
-  /** Where it writes what it does. */
+  /** The file in which the process records its operations. */
   readonly history: string;
 }
 
-/** Short, so that a dead leader is followed soon, but not by the stalls of a busy machine. */
+/** Short enough that a dead leader is replaced soon, but long enough to survive the stalls of a busy machine. */
 const TERM = { leaseDuration: '10s', renewDeadline: '7s', retryPeriod: '400ms' } as const;
 const LONG_TERM = { leaseDuration: '600s', renewDeadline: '400s', retryPeriod: '1s' } as const;
 
@@ -39,7 +39,7 @@ const waited = new Set<string>();
 let endedSessions = 0;
 const listeners = new Set<() => void>();
 
-/** Looks now, and after each change, until there is what is looked for. */
+/** Resolves when the condition is true. It is checked now and after each change. */
 function until(isSo: () => boolean): Promise<void> {
   return new Promise((resolve) => {
     const look = (): void => {
@@ -79,7 +79,7 @@ const shards = new Set<number>();
 const tries: number[] = [];
 let term: Leadership | undefined;
 
-/** All that a test can ask for. Holds are kept, by the name of their lock, until they are released. */
+/** The commands that a test can call. Holds are kept by lock name until they are released. */
 const work = {
   /** Resolves when this process has connected. */
   begin: (): Promise<void> => Promise.resolve(),
@@ -93,9 +93,9 @@ const work = {
   waits: async (name: string): Promise<void> => {
     await until(() => waited.has(name));
   },
-  /** Resolves when so many sessions of this process have ended. */
+  /** Resolves when `count` sessions of this process have ended. */
   rests: (count: number): Promise<void> => until(() => endedSessions >= count),
-  /** Resolves with what is said when somebody asks for a lock that this process holds. */
+  /** Resolves with the reason when the release of a lock that this process holds is requested. */
   releaseRequested: async (name: string): Promise<string> => {
     const signal = held.get(name)?.releaseRequested;
     if (signal && !signal.aborted) await once(signal, 'abort');
@@ -137,7 +137,7 @@ const work = {
   },
   lead: async (name: string, value: string): Promise<bigint> => {
     const won = await electionOf(name).acquire({ value });
-    // As the library asks of whoever leads.
+    // The library expects a leader to resign when its signal is aborted.
     won.signal.addEventListener('abort', () => void won.resign());
     term = won;
     return won.fence;
@@ -148,7 +148,7 @@ const work = {
   transfer: async (to: string): Promise<void> => {
     await term?.transfer(to);
   },
-  /** Resolves with what that leader has published. */
+  /** Waits until `leader` leads, and returns the value that it has published. */
   sees: async (name: string, leader: string): Promise<string | undefined> => {
     for await (const seen of electionOf(name).observe()) {
       if (seen?.identity === leader) return seen.value;
@@ -158,18 +158,18 @@ const work = {
   join: async (name: string): Promise<void> => {
     await client.group(name).join({ metadata: { name: identity } });
   },
-  /** Resolves when just these are in the group. */
+  /** Resolves when the group has exactly these members. */
   meets: async (name: string, ...wanted: string[]): Promise<void> => {
     for await (const { members } of client.group(name).observe()) {
       const names = members.map(({ metadata }) => String(metadata.name));
       if (names.toSorted().join() === wanted.toSorted().join()) return;
     }
   },
-  /** Whether it was this process that has run today's job. */
+  /** Tries to run today's job, and returns whether this process ran it. */
   runDaily: async (name: string): Promise<boolean> => {
     return (await client.once(name, DAILY).tryRun(() => identity)) !== undefined;
   },
-  /** Whether it has tried today's job, which fails. Version 0.1.0 does not know retries. */
+  /** Tries to run today's job with work that fails, and returns whether the work ran. Version 0.1.0 has no retries. */
   failDaily: async (name: string): Promise<boolean> => {
     let hasTried = false;
     const job = client.once(name, { ...DAILY, retries: 1 });
@@ -180,11 +180,11 @@ const work = {
     await trying.catch(() => undefined);
     return hasTried;
   },
-  /** What people do with jobs. Version 0.1.0 cannot. */
+  /** Pauses, resumes or triggers a job. Version 0.1.0 does not support this. */
   manage: async (name: string, what: 'pause' | 'resume' | 'trigger'): Promise<void> => {
     await client.once(name, DAILY)[what]();
   },
-  /** Runs a daily job until the end of the process, which fails at its first try. */
+  /** Runs a daily job that fails on its first try, until the process is closed. */
   runFailing: (name: string): Promise<void> => {
     const { signal } = ending;
     const job = client.once(name, { ...DAILY, retries: 1, backoff: 0 });
@@ -198,7 +198,7 @@ const work = {
     );
     return Promise.resolve();
   },
-  /** Resolves with the numbers of the tries that this process has made, when there are so many. */
+  /** Waits until this process has made `count` tries, and returns their numbers. */
   tries: async (count: number): Promise<number[]> => {
     await until(() => tries.length >= count);
     return tries;
@@ -218,7 +218,7 @@ const work = {
   arrive: async (name: string, parties: number): Promise<void> => {
     await client.barrier(name, { parties }).arrive({ timeout: '10m' });
   },
-  /** Runs shards until the end of the process. */
+  /** Runs shards until the process is closed. */
   runShards: (name: string, count: number): Promise<void> => {
     const { signal } = ending;
     void client.shards(name, { count }).run(
@@ -233,12 +233,12 @@ const work = {
     );
     return Promise.resolve();
   },
-  /** Resolves with them when they are so many. */
+  /** Waits until this process owns exactly `count` shards, and returns them. */
   ownShards: async (count: number): Promise<number[]> => {
     await until(() => shards.size === count);
     return [...shards];
   },
-  /** Runs a job each second until the end of the process. */
+  /** Runs a job every second until the process is closed. */
   runJob: (name: string): Promise<void> => {
     const { signal } = ending;
     const job = client.once(name, { every: '1s', atMost: '10s' });
@@ -254,7 +254,7 @@ const work = {
   contend: async (): Promise<void> => {
     await contention.run();
   },
-  /** In order, with all that it has. */
+  /** Shuts down gracefully and releases everything. */
   close: async (): Promise<void> => {
     ending.abort();
     await client.close();

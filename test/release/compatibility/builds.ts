@@ -11,7 +11,7 @@ const run = promisify(execFile);
 
 const ROOT = join(import.meta.dirname, '../../..');
 
-/** The released commit beside which the tests run: each has its own project of vitest. */
+/** The released commit to test against. Each one has its own vitest project. */
 export const RELEASE = (process.env.LEASEHOLD_RELEASE ?? COMMITS[0]) as Release;
 
 /** Two versions of the package, each in a directory as `npm install` would leave it. */
@@ -23,18 +23,19 @@ export const PACKAGES = {
 export type Version = keyof typeof PACKAGES;
 
 export const VERSIONS = ['released', 'current'] as const satisfies readonly Version[];
-/** One version and the other, in both orders. */
+/** Both orders of the two versions. */
 export const BOTH_WAYS = [
   ['released', 'current'],
   ['current', 'released'],
 ] as const;
 
-/** Its message says what is missing, and what to do. */
+/** A released version cannot be built. The message explains what is missing and how to fix it. */
 export class ReleasedUnavailableError extends Error {}
 
 /** For vitest's `globalSetup`: builds the checkout, and once per machine the released commits. */
 export default async function setup(): Promise<void> {
-  // Each project has a copy of this module, but all have the same process.
+  // Each vitest project loads its own copy of this module in the same process, so an environment variable marks the
+  // build as done.
   if (process.env.LEASEHOLD_BUILT !== undefined) return;
   process.env.LEASEHOLD_BUILT = PACKAGES.current;
   await Promise.all([buildCurrent(), findReleased()]);
@@ -54,7 +55,7 @@ async function buildCurrent(): Promise<void> {
 }
 
 /**
- * Finds the released versions in the cache, else builds them there.
+ * Builds the released versions that are not in the cache yet.
  *
  * @throws ReleasedUnavailableError
  */
@@ -64,7 +65,9 @@ export async function findReleased(): Promise<void> {
   }
 }
 
-/** The final name appears by rename alone, so an interrupted build leaves nothing that looks whole. */
+/**
+ * Builds in a temporary directory and renames it, so that an interrupted build is never mistaken for a complete one.
+ */
 async function buildReleased(commit: Release): Promise<void> {
   process.stderr.write(`building the released version ${commit} once, about half a minute\n`);
   await mkdir(cacheRoot(), { recursive: true });

@@ -10,9 +10,9 @@ import { PACKAGES } from './builds.ts';
 
 const LEAST = ['minimum', 'minLength', 'minItems'];
 const MOST = ['maximum', 'maxLength', 'maxItems'];
-/** What says the same in both, or nothing in the later one. */
+/** Schema keywords that a later version must keep unchanged or drop. */
 const SAME = ['pattern', 'uniqueItems'];
-/** Patterns that match all that an earlier one does. */
+/** Maps a released pattern to a newer one that is known to match a superset. */
 const WIDER: Readonly<Record<string, string>> = {
   '^[0-9]+(ms|s|m|h)$': '^([0-9]+h)?([0-9]+m)?([0-9]+s)?([0-9]+ms)?$',
 };
@@ -23,7 +23,7 @@ function schemaOf(project: string): Schema {
   return JSON.parse(text, (_, part: unknown) => whole(part, schema.definitions ?? {})) as Schema;
 }
 
-/** A part of a schema together with what it refers to. */
+/** Resolves the references of a schema and merges them into it. */
 function whole(part: unknown, definitions: Readonly<Record<string, Schema>>): unknown {
   if (typeof part !== 'object' || part === null || Array.isArray(part)) return part;
   const { $ref, allOf = [], else: otherwise, ...own } = part as Schema;
@@ -32,7 +32,7 @@ function whole(part: unknown, definitions: Readonly<Record<string, Schema>>): un
   return Object.assign({}, ...parts, own) as Schema;
 }
 
-/** Says which values the first takes and the second might refuse. */
+/** Lists the values that the schema `before` accepts and the schema `now` might reject. */
 function refused(before: Schema, now: Schema | boolean | undefined, at = 'values'): string[] {
   if (now === true) return [];
   if (!now) return [`${at} is unknown`];
@@ -53,7 +53,7 @@ function refused(before: Schema, now: Schema | boolean | undefined, at = 'values
     if (isTighter) found.push(`${at} has the ${name} ${String(now[name])}`);
   }
   const needed = (now.required ?? []).filter((name) => !before.required?.includes(name));
-  // Elsewhere values.yaml has a default.
+  // Only list items matter: other newly required values get their default from values.yaml.
   if (needed.length > 0 && at.includes('[]')) found.push(`${at} needs ${needed.join()}`);
   for (const [name, value] of Object.entries(before.properties ?? {})) {
     if (value === false) continue;
@@ -64,7 +64,7 @@ function refused(before: Schema, now: Schema | boolean | undefined, at = 'values
   return found;
 }
 
-describe('what is installed', () => {
+describe('the chart, compared with the released one,', () => {
   const root = join(import.meta.dirname, '../../..');
   /** The files with which the release tested its own chart. */
   const files = globSync(join(PACKAGES.released, 'test/chart/*.yaml'));
@@ -72,7 +72,7 @@ describe('what is installed', () => {
     ['no values', []],
     ...files.map((file): [string, string[]] => [basename(file), ['-f', file]]),
   ];
-  /** As `helm upgrade --reuse-values` has it: new templates, without the defaults of new values. */
+  /** Emulates `helm upgrade --reuse-values`: new templates, without the defaults of new values. */
   const reused = useDirectory();
 
   beforeAll(async () => {
@@ -83,7 +83,8 @@ describe('what is installed', () => {
   }, 900_000);
 
   async function rendered(path: string, options: readonly string[]): Promise<Manifest[]> {
-    // Elsewhere names of cluster-wide objects end with the namespace: see test/cluster/chart/upgrade.test.ts.
+    // In other namespaces, the names of cluster-scoped objects end with the namespace: see
+    // test/cluster/chart/upgrade.test.ts.
     return byName(await template('leasehold', path, ['-n', 'leasehold', ...options]));
   }
 
@@ -95,12 +96,12 @@ describe('what is installed', () => {
     for (const manifest of lasting) expect(now).toContainEqual(identity(manifest));
   });
 
-  it.each(values)('is the same after --reuse-values with %s', async (_, options) => {
+  it.each(values)('renders the same objects after --reuse-values with %s', async (_, options) => {
     expect(await rendered(reused(), options)).toEqual(await rendered(chart, options));
   });
 });
 
-/** What no upgrade may change. */
+/** The fields that an upgrade must not change. */
 function identity({ kind, metadata, spec }: Manifest): unknown {
   const { name, namespace, labels } = metadata;
   const {
@@ -112,7 +113,7 @@ function identity({ kind, metadata, spec }: Manifest): unknown {
   return { kind, name, namespace, labels: lasting, selector };
 }
 
-it('takes all values that the released chart takes', () => {
+it('the chart accepts all values that the released chart accepts', () => {
   const now = schemaOf(join(import.meta.dirname, '../../..'));
   expect(refused(schemaOf(PACKAGES.released), now)).toEqual([]);
 });

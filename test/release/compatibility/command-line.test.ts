@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { Program } from '../../../harness/process/program.ts';
 import { PACKAGES, VERSIONS, type Version } from './builds.ts';
 
-/** What `--help` promises of one command. */
+/** The options and exit codes that `--help` documents for one command. */
 interface Manual {
   readonly options: readonly string[];
   readonly exitCodes: readonly string[];
@@ -14,7 +14,7 @@ async function helpOf(version: Version, ...command: readonly string[]): Promise<
   return output;
 }
 
-/** Such as `-o, --output <format>`, and one more for each choice that an option has. */
+/** Parses the help text. Options look like `-o, --output <format>`, with one more entry for each of their choices. */
 function manualOf(help: string): Manual {
   const options = [
     ...help.matchAll(/^ {2}(-\S+(?: --\S+)?(?: [<[]\S+)?)(?: {2,}|\n)((?:.*\n {6,})*.*)/gm),
@@ -38,7 +38,7 @@ async function manualsOf(version: Version): Promise<Record<string, Manual>> {
   return manuals;
 }
 
-it('has each command, option, choice and exit code that the released one has', async () => {
+it('the CLI has every command, option, choice and exit code of the released one', async () => {
   const [released, current] = await Promise.all(VERSIONS.map(manualsOf));
   expect(Object.keys(released ?? {}).length).toBeGreaterThan(10);
   const missing = Object.entries(released ?? {}).flatMap(([command, { options, exitCodes }]) => {

@@ -2,10 +2,10 @@ import { setImmediate } from 'node:timers/promises';
 import type { Election, Held, Leasehold, Semaphore } from '../../../src/index.ts';
 import { monotonic, type Company, type HistoryWriter } from '../../cluster/chaos/history.ts';
 
-/** The counter that all add to. */
+/** The counter that all processes increment. */
 export const COUNTER = 'orders';
 const ROUNDS = 3;
-/** Whoever is still waiting by then waits for ever, and says for what. */
+/** A wait that takes this long is stuck. The timeout error names the lock. */
 const PATIENCE = { timeout: '4m' } as const;
 const PRINTERS = 3;
 
@@ -19,7 +19,7 @@ interface Place {
   readonly locks: Locks;
 }
 
-/** What processes of both versions compete for, each kind of use a few times, all at the same time. */
+/** The workload with which processes of both versions compete: a few rounds on each primitive, all concurrently. */
 export class Contention {
   readonly #client: Leasehold;
   readonly #locks: Locks;
@@ -34,7 +34,7 @@ export class Contention {
     this.#history = history;
   }
 
-  /** Resolves when all of it has succeeded. */
+  /** Resolves when all rounds have succeeded. */
   async run(): Promise<void> {
     const locks = this.#locks;
     const books = locks.readWriteLock('books');
@@ -46,7 +46,7 @@ export class Contention {
       ),
       rounds(() => books.write.run((held) => this.#visit('books', held), PATIENCE)),
       rounds((round) => this.#print(printers, 1 + (round % 2))),
-      // The rest is always in Leases.
+      // Lock servers do not support the remaining primitives.
       ...(locks === this.#client
         ? [() => this.#transfer(), () => this.#lead(), () => this.#add()]
         : []
@@ -59,7 +59,7 @@ export class Contention {
     await this.#visit('printers', held, { mode: 'permit', weight: permits, limit: PRINTERS });
   }
 
-  /** Of two locks, one of which others take alone. */
+  /** Acquires two locks at once, one of which is also acquired on its own. */
   async #transfer(): Promise<void> {
     await this.#client.lockAll(['stock', 'ledger']).run(async (held) => {
       const { valid, validFor, fences } = held;
@@ -95,7 +95,7 @@ export class Contention {
   }
 }
 
-/** A process that stalls on a busy machine loses what it holds, and begins that round again. */
+/** Runs the rounds. A round is repeated if the process loses its lock, which a stall on a busy machine can cause. */
 async function rounds(use: (round: number) => Promise<unknown>): Promise<void> {
   for (let round = 0; round < ROUNDS; round += 1) {
     try {

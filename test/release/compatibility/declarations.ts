@@ -3,7 +3,7 @@ import { dirname, join, relative } from 'node:path';
 import ts from 'typescript';
 import { PACKAGES, RELEASE, type Version } from './builds.ts';
 
-/** In the work tree, so that the packages which programs import are found from there. */
+/** Inside the work tree, so that the imports of the generated programs can be resolved. */
 const DIRECTORY = join(PACKAGES.current, 'written', RELEASE);
 
 const OPTIONS: ts.CompilerOptions = {
@@ -26,7 +26,7 @@ export function emptyDirectory(name: string): string {
   return directory;
 }
 
-/** What the compiler says of these programs. */
+/** Returns the compiler's errors for these files. */
 export function faultsOf(files: readonly string[], options: ts.CompilerOptions = {}): string[] {
   const program = ts.createProgram(files, { ...OPTIONS, ...options });
   return ts.getPreEmitDiagnostics(program).map(({ file, start = 0, messageText }) => {
@@ -48,7 +48,10 @@ export function exportsOf(files: readonly string[]): string[][] {
   });
 }
 
-/** The compiler tells the way from the whole module to the fault: its ends say where and what. */
+/**
+ * Shortens a compiler message, which lists the whole path from the module to the error, to the lines that give the
+ * location and the cause.
+ */
 function shortened(text: string): string {
   const modules = /import\("[^"]*\/(released|current)\/[^"]*"(?:, \{ with: [^}]*\} \})?\)\.?/g;
   const lines = text.replace(modules, '$1 ').split('\n');
@@ -57,9 +60,9 @@ function shortened(text: string): string {
 }
 
 /**
- * Copies the declarations of a version so that the compiler compares them by what a caller sees: without
- * private and internal members, by which no two classes are alike, and with methods as functions, of which it
- * compares parameters strictly.
+ * Copies the declarations of a version in a form that the compiler compares structurally. Private and internal members
+ * are removed, because they make classes incompatible. Methods become function properties, whose parameters are
+ * compared strictly.
  */
 export function openDeclarations(version: Version, directory: string): void {
   const from = join(PACKAGES[version], 'dist');
@@ -104,7 +107,7 @@ function opened(context: ts.TransformationContext): ts.Transformer<ts.SourceFile
 
 type Method = ts.MethodDeclaration | ts.MethodSignature;
 
-/** @param originals - the same members, which know their comments */
+/** @param originals - the same members before the transformation, which still have their JSDoc tags */
 function seen<Member extends ts.ClassElement | ts.TypeElement>(
   originals: readonly ts.Node[],
   members: readonly Member[],

@@ -1,4 +1,6 @@
-/** An application under `leasehold run`: holds a lock, by the library whose index it is given, until it is killed. */
+/**
+ * An application for `leasehold run`. It loads the given version of the library and holds a lock until it is killed.
+ */
 import type * as Library from '../../../src/index.ts';
 
 const [library = '', name = ''] = process.argv.slice(2);

@@ -24,14 +24,14 @@ beforeAll(async () => {
   return () => party[Symbol.asyncDispose]();
 });
 
-/** Loads a module from a copy in the work tree, as the packages of Nest are found from there. */
+/** Loads a module from a copy inside the work tree, so that it can resolve the NestJS packages. */
 async function load(version: Version, name: string): Promise<unknown> {
   const directory = emptyDirectory(`${version}-${name.replace('/', '-')}`);
   cpSync(join(PACKAGES[version], 'dist'), directory, { recursive: true });
   return import(join(directory, name));
 }
 
-/** Work that only one at a time may do. */
+/** A critical section that fails if two callers are inside at once. */
 class Alone {
   #inside = 0;
   times = 0;
@@ -45,7 +45,7 @@ class Alone {
   }
 }
 
-it('programs with the API of redlock lock out each other', async () => {
+it('redlock adapters of both versions exclude each other', async () => {
   const { kubeconfig } = party;
   const redlocks = await Promise.all(
     VERSIONS.map(async (version) => {
@@ -63,7 +63,7 @@ it('programs with the API of redlock lock out each other', async () => {
   await Promise.all(redlocks.map((redlock) => redlock.quit()));
 });
 
-it('applications of Nest share locks, a leader and jobs', async () => {
+it('NestJS applications of both versions share locks, a leader and jobs', async () => {
   const alone = new Alone();
   const led: Version[] = [];
   const ticks: string[] = [];

@@ -40,7 +40,7 @@ export class Application {
   }
 }
 
-/** Lets all of them compete for the same, and resolves when each has succeeded. */
+/** Runs the contention workload in all of these processes, and resolves when each has finished. */
 export async function contend(...crew: readonly Application[]): Promise<void> {
   await Promise.all(crew.map((one) => one.asks('contend')));
 }
@@ -53,7 +53,7 @@ export const SHORT_TTL_SECONDS = 30;
 /** The name of all lock servers here. */
 const LOCK_SERVERS = 'orders';
 
-/** An API server of one version, and processes of both on it. */
+/** An API server of one version, with applications and lock servers of both versions. */
 export class Party implements AsyncDisposable {
   readonly directory: string;
   readonly kubeconfig: string;
@@ -73,7 +73,7 @@ export class Party implements AsyncDisposable {
     return party;
   }
 
-  /** Goes on with what the server before it has stored. */
+  /** Starts or restarts the API server with this version, keeping the stored state. */
   async serve(version: Version): Promise<void> {
     await this.#server?.end();
     const state = join(this.directory, 'state.json');
@@ -87,7 +87,7 @@ export class Party implements AsyncDisposable {
     ttlSeconds = LONG_TTL_SECONDS,
     how: Pick<ApplicationSettings, 'lockServers' | 'restAfter'> = {},
   ): Promise<Application> {
-    // Those that came before may have had the same name.
+    // Add a number, because an earlier process may have had the same identity.
     const process = `${identity}.${String(this.#histories.length)}`;
     const history = join(this.directory, `${process}.jsonl`);
     this.#histories.push({ process, history });
@@ -117,7 +117,7 @@ export class Party implements AsyncDisposable {
     return server;
   }
 
-  /** The command line of one version. */
+  /** Starts the CLI of one version. */
   start(version: Version, ...words: readonly string[]): Program {
     const main = join(PACKAGES[version], 'dist/cli/main.js');
     return Program.spawn(process.execPath, [main, ...words], { KUBECONFIG: this.kubeconfig });
@@ -127,7 +127,7 @@ export class Party implements AsyncDisposable {
     return this.start(version, ...words).finished;
   }
 
-  /** Judges what all of them have done while they competed. */
+  /** Checks the recorded histories of all processes for safety violations. */
   async expectSound(): Promise<Checker> {
     const slots = this.#histories.map((one) => [one]);
     const { checker, violations } = await judge({ faults: [], storms: [], ttl: 0 }, slots);
@@ -135,7 +135,7 @@ export class Party implements AsyncDisposable {
     return checker;
   }
 
-  /** Checks that each of them has counted what it added, and that each tick of their job was run once. */
+  /** Checks that no counter increment was lost or duplicated, and that no tick of the job ran twice. */
   async expectCountedOnce(counter: number): Promise<void> {
     let begun = 0;
     const sums: number[] = [];
@@ -146,7 +146,7 @@ export class Party implements AsyncDisposable {
       if (line.type === 'run') runs.push([line.tick, BigInt(line.fence)]);
     }
     expect(new Set(sums).size).toBe(sums.length);
-    // Those that have died may have added what they were not told of.
+    // A killed process may have incremented the counter without receiving the response.
     expect(counter).toBeGreaterThanOrEqual(Math.max(...sums));
     expect(counter).toBeLessThanOrEqual(begun);
     expect(runs.length).toBeGreaterThan(0);
@@ -165,7 +165,7 @@ export class Party implements AsyncDisposable {
   }
 }
 
-/** For `JSON.parse`. Times and latencies differ from one moment to the next, and messages are for people. */
+/** A reviver for `JSON.parse` that masks timestamps, durations and human-readable messages. */
 export function withoutTimes(name: string, value: unknown): unknown {
   if (['message', 'remedy'].includes(name)) return typeof value;
   if (typeof value === 'number' && /[Ss]econds$/.test(name)) return 'a duration';

@@ -8,7 +8,7 @@ type Document = Readonly<Record<string, unknown>>;
 let party: Party;
 let older: Application;
 
-/** Something of each kind, of which each version has written some. */
+/** Lets both versions write records of every kind. */
 beforeAll(async () => {
   party = await Party.begin('released');
   const all = await Promise.all(VERSIONS.map((version) => party.join(version, version)));
@@ -24,7 +24,7 @@ beforeAll(async () => {
   }
   for (const [one, other] of [all, all.toReversed()]) {
     if (!one || !other) continue;
-    // Until the end of the test.
+    // This wait lasts until the end of the tests.
     one.asks('lock', `lock-${other.name}`).catch(() => undefined);
     await one.asks('waits', `lock-${other.name}`);
   }
@@ -38,7 +38,7 @@ async function json(version: Version, ...words: readonly string[]): Promise<Docu
   return JSON.parse(output, withoutTimes) as Document;
 }
 
-describe('the released and the current command line read the same of', () => {
+describe('the current CLI reports everything that the released CLI reports for', () => {
   it.for([
     ['ls --kind all'],
     ['ls --kind lock -A'],
@@ -50,7 +50,7 @@ describe('the released and the current command line read the same of', () => {
     ['describe counter'],
   ])('%s', async ([words = '']) => {
     const released = await json('released', ...words.split(' '));
-    // There may be more than that.
+    // The current version may have more fields.
     expect(await json('current', ...words.split(' '))).toMatchObject(released);
   });
 
@@ -59,7 +59,8 @@ describe('the released and the current command line read the same of', () => {
       VERSIONS.map(async (version) => (await json(version, 'doctor')).findings as Document[]),
     );
     for (const finding of released ?? []) {
-      // Both have waited for long, which the current version takes for a deadlock.
+      // Both processes wait for each other's lock. The current version reports that as a deadlock instead of a stuck
+      // queue.
       if (finding.check === 'stuck' && current?.some(({ check }) => check === 'deadlock')) continue;
       expect(current).toContainEqual(expect.objectContaining({ check: finding.check }));
     }
@@ -68,7 +69,7 @@ describe('the released and the current command line read the same of', () => {
   it('watch', async () => {
     const watching = VERSIONS.map((version) => party.start(version, 'watch', '-o', 'json'));
     const isTold = /"type":"acquired".*"name":"seen"/;
-    await eventually('both to tell of a lock', async () => {
+    await eventually('both to report a lock', async () => {
       await older.asks('tryLock', 'seen');
       await older.asks('release', 'seen');
       return watching.every(({ output }) => isTold.test(output));
@@ -83,13 +84,13 @@ describe('the released and the current command line read the same of', () => {
   });
 });
 
-it('repairs by the same commands, and tells the same fields of it', async () => {
+it('the repair commands have the results and JSON fields of the released version', async () => {
   for (const command of [
     (version: Version) => `release --ask lock-${version}`,
     (version: Version) => `resize desks --permits ${version === 'released' ? '4' : '5'}`,
     (version: Version) => `resign election-${version} --timeout 10m`,
   ]) {
-    // One after the other: both change what the other one has read.
+    // Run them sequentially, because each changes what the other one reads.
     const released = await json('released', ...command('released').split(' '), '--yes');
     const current = await json('current', ...command('current').split(' '), '--yes');
     expect(Object.keys(current)).toEqual(expect.arrayContaining(Object.keys(released)));
@@ -124,7 +125,7 @@ async function metricsOf(version: Version): Promise<string[]> {
   return [...new Set([...types, ...samples])];
 }
 
-it('leasehold dev goes on with the state that the released one has kept', async () => {
+it('leasehold dev loads the state file of the released version', async () => {
   await party.serve('current');
   const one = await party.join('current', 'later');
   expect(await one.asks('count', 'counter')).toBe(40);

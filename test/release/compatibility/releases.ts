@@ -1,20 +1,20 @@
 interface Released {
-  /** What compiles it, after `npm ci`. */
+  /** The arguments for `node` that build the release after `npm ci`. */
   readonly build: readonly string[];
-  /** Tests that it does not need. */
+  /** The test files to skip for this release. */
   readonly without: readonly string[];
 }
 
-/** What counts as released, by commit: everything that was written for it has to work with this checkout. */
+/** The released versions, by commit. Every program written for one of them must work with this checkout. */
 export const RELEASES = {
   ecec1ab33d83: {
     build: ['node_modules/typescript/bin/tsc', '-p', 'tsconfig.build.json'],
-    // It has none of these features, and the latest release has all of its commands.
+    // This release lacks these features, and the latest release already covers all of its commands.
     without: ['served', 'jobs', 'modules', 'command-line', 'sidecar', 'handover'],
   },
   '22013ae2d0fb': {
     build: ['scripts/build.ts'],
-    // It has no sidecar, and stores neither last terms nor clients for a crash.
+    // This release has no sidecar, and stores neither the last term nor the client list for crash recovery.
     without: ['sidecar', 'handover'],
   },
   b5bcb80423be: {

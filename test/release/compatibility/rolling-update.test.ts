@@ -4,7 +4,7 @@ import { COUNTER } from './contention.ts';
 import { Party, SHORT_TTL_SECONDS, contend, type Application } from './party.ts';
 
 it.concurrent.for(VERSIONS)(
-  'a rolling update with crashes, and the way back, on the %s API server',
+  'a rolling update and a rollback are safe despite crashes, on the %s API server',
   async (server) => {
     await using party = await Party.begin(server);
     const start = async (version: Version, name: string): Promise<Application> => {
@@ -20,14 +20,14 @@ it.concurrent.for(VERSIONS)(
     ]);
     await contend(a, b, c);
 
-    // One dies as a holder, while the others go on and want what it has.
+    // A holder crashes while the others are waiting for its lock.
     await a.asks('lock', 'stock');
     const others = contend(b, c);
     await a.kill();
     a = await start('current', 'a');
     await Promise.all([others, contend(a)]);
 
-    // One dies in the queue of a lock that a process of the other version has.
+    // A waiter crashes in the queue of a lock that a process of the other version holds.
     await a.asks('lock', 'till');
     const waiting = b.asks('lock', 'till').catch(() => undefined);
     await b.asks('waits', 'till');
@@ -40,12 +40,12 @@ it.concurrent.for(VERSIONS)(
     await c.asks('release', 'till');
     b = await start('current', 'b');
 
-    // One ends in order.
+    // The last old process shuts down gracefully.
     await Promise.all([contend(a, b), c.asks('close')]);
     c = await start('current', 'c');
     await contend(a, b, c);
 
-    // Back to the released version, with a crash at any moment.
+    // Roll back to the released version, with a crash at an arbitrary moment.
     const cut = a.asks('contend').catch(() => undefined);
     const rest = contend(b, c);
     await a.kill();

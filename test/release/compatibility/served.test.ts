@@ -23,7 +23,7 @@ describe.for(VERSIONS)('on a %s lock server', (server) => {
   });
 
   describe.for(BOTH_WAYS)(
-    'a process of the %s version, and then one of the %s',
+    'a process of the %s version and one of the %s version',
     ([first, second]) => {
       const named = (name: string): string => `${name} of ${first}`;
       let a: Application;
@@ -38,7 +38,7 @@ describe.for(VERSIONS)('on a %s lock server', (server) => {
   );
 
   it.for([['ls'], ['describe shown'], ['describe shared'], ['release shown --ask --yes']])(
-    'both command lines tell the same: %s',
+    'both CLI versions report the same for: %s',
     async ([command = '']) => {
       await clients.released.asks('lock', 'shown');
       await clients.current.asks('permits', 'shared', 2, 3);
@@ -74,7 +74,7 @@ it.concurrent.for(BOTH_WAYS)(
   },
 );
 
-it('a rolling update of lock servers and their clients, and the way back', async () => {
+it('a rolling update and a rollback of lock servers and their clients are safe', async () => {
   await using party = await Party.begin('current');
   const x = await party.serveLocks('released', ...SHORT_TTL);
   const y = await party.serveLocks('released', ...SHORT_TTL);
@@ -82,7 +82,7 @@ it('a rolling update of lock servers and their clients, and the way back', async
     party.joinServed('released', 'a-released', SHORT_TTL_SECONDS),
     party.joinServed('released', 'b-released', SHORT_TTL_SECONDS),
   ]);
-  /** Its locks go to the others while all clients want them. */
+  /** Replaces a lock server while all clients compete for its locks. */
   const replace = async (old: Program, version: Version): Promise<Program> => {
     const [next] = await Promise.all([party.serveLocks(version, ...SHORT_TTL), contend(a, b)]);
     old.child.kill('SIGTERM');
@@ -93,7 +93,7 @@ it('a rolling update of lock servers and their clients, and the way back', async
   const fence = await a.asks('lock', 'till');
   const newX = await replace(x, 'current');
 
-  // One client ends in order, and one dies.
+  // One client shuts down gracefully, and one crashes.
   const waiting = b.asks('lock', 'till');
   await Promise.all([contend(b), a.asks('close')]);
   expect(await waiting).toBeGreaterThan(fence);
@@ -104,7 +104,7 @@ it('a rolling update of lock servers and their clients, and the way back', async
   b = await party.joinServed('current', 'b-current', SHORT_TTL_SECONDS);
   await Promise.all([next, contend(a, b)]);
 
-  // On the way back one server crashes. The others learn from the clients who holds what.
+  // During the rollback, one server crashes. The remaining server recovers the holders from the clients.
   const newY = await replace(y, 'current');
   await replace(newX, 'released');
   const c = await party.joinServed('released', 'c-released', SHORT_TTL_SECONDS);

@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
 import type { Application } from './party.ts';
 
-/** What two processes have to do together wherever the locks are: in Leases, or on lock servers. */
+/** Tests for two processes that apply both to locks in Leases and to locks on lock servers. */
 export function itSharesLocks(
   both: () => readonly [Application, Application],
   named: (name: string) => string,
 ): void {
-  it('hand a lock over, and hear of a request to release it', async () => {
+  it('hand a lock over, and deliver a release request', async () => {
     const [a, b] = both();
     const lock = named('order 17');
     const fence = await a.asks('lock', lock);
@@ -20,7 +20,7 @@ export function itSharesLocks(
     expect(await next).toBeGreaterThan(fence);
   });
 
-  it('read together, write alone, and downgrade', async () => {
+  it('share a read lock, exclude each other as writers, and downgrade', async () => {
     const [a, b] = both();
     const [book, page] = [named('book'), named('page')];
     await Promise.all([a.asks('read', book), b.asks('read', book)]);

@@ -5,7 +5,7 @@ import { eventually, Program } from '../../../harness/process/program.ts';
 import { BOTH_WAYS, PACKAGES, VERSIONS, type Version } from './builds.ts';
 import { Party } from './party.ts';
 
-/** Their values differ between two runs, or are written for people. Only their types are compared. */
+/** Fields whose values differ between runs or are human-readable text. Only their types are compared. */
 const VARIABLE =
   /^(fence|heldFor|waited|message|process|session|since|serverTime|.*Seconds|leasehold-(fence|held-for|waited))$/;
 
@@ -59,7 +59,7 @@ async function exchange(version: Version, request: string, init?: RequestInit): 
   };
 }
 
-/** Requests with the status that the manual of the release promises. They leave no lock behind. */
+/** Requests with the status that the release documents for them. They leave no lock held. */
 function script(locks: string): readonly (readonly [number, string, RequestInit?])[] {
   const lock = `${locks}/a%2Fb`;
   // A sidecar does not accept the id of a released lock again.
@@ -93,20 +93,23 @@ function script(locks: string): readonly (readonly [number, string, RequestInit?
   ];
 }
 
-it.for(['/locks', '/servers/orders/locks'])('responds as the release does at %s', async (locks) => {
-  const exchanges: Record<Version, Exchange[]> = { released: [], current: [] };
-  for (const version of VERSIONS) {
-    for (const [status, request, init] of script(locks)) {
-      const one = await exchange(version, request, init);
-      expect(one, version).toMatchObject({ request, status });
-      exchanges[version].push(one);
+it.for(['/locks', '/servers/orders/locks'])(
+  'the sidecar responds like the released one at %s',
+  async (locks) => {
+    const exchanges: Record<Version, Exchange[]> = { released: [], current: [] };
+    for (const version of VERSIONS) {
+      for (const [status, request, init] of script(locks)) {
+        const one = await exchange(version, request, init);
+        expect(one, version).toMatchObject({ request, status });
+        exchanges[version].push(one);
+      }
     }
-  }
-  // There may be more fields and headers.
-  expect(exchanges.current).toMatchObject(exchanges.released);
-});
+    // The current version may have more fields and headers.
+    expect(exchanges.current).toMatchObject(exchanges.released);
+  },
+);
 
-it('describes every route and method of the release', async () => {
+it("the sidecar's OpenAPI document has every route and method of the release", async () => {
   const [released = [], current] = await Promise.all(
     VERSIONS.map(async (version) => {
       const { paths } = (await (await send(version, 'GET /openapi.json')).json()) as OpenApi;
@@ -119,7 +122,7 @@ it('describes every route and method of the release', async () => {
   expect(current).toEqual(expect.arrayContaining(released));
 });
 
-it('reports a leader and a follower as the release does', async () => {
+it('the sidecar reports a leader and a follower with the fields of the release', async () => {
   const roles: Exchange[][] = [];
   for (const [leader, follower] of BOTH_WAYS) {
     const request = `GET /leader/led-by-${leader}`;

@@ -6,7 +6,7 @@ import { Party } from './party.ts';
 const HOLDER = join(import.meta.dirname, 'holder.ts');
 
 it.concurrent.for(BOTH_WAYS)(
-  '`leasehold run` of the %s version passes on the locks of an application that uses the %s one',
+  '`leasehold run` of the %s version frees the locks of a killed application that uses the %s version',
   async ([supervisor, application]) => {
     await using party = await Party.begin(supervisor);
     const library = join(PACKAGES[application], 'dist/index.js');
@@ -17,7 +17,7 @@ it.concurrent.for(BOTH_WAYS)(
     const waiting = next.asks('lock', 'lock');
     await next.asks('waits', 'lock');
     process.kill(Number(pid), 'SIGKILL');
-    // By its ttl alone the lock would be taken for an hour.
+    // Without the supervisor, the lock would stay held for its TTL of one hour.
     expect(await waiting).toBeGreaterThan(BigInt(fence));
     expect(await program.finished).toMatchObject({ code: 137 });
   },

@@ -11,7 +11,7 @@ beforeAll(async () => {
   return () => party[Symbol.asyncDispose]();
 });
 
-it('a process whose sessions rest takes turns with one of the released version', async () => {
+it('a process whose idle sessions end can alternate on locks with one of the released version', async () => {
   const [resting, old] = await Promise.all([
     party.join('current', 'resting', SHORT_TTL_SECONDS, { restAfter: '1s' }),
     party.join('released', 'awake'),
@@ -31,11 +31,11 @@ it('a process whose sessions rest takes turns with one of the released version',
 });
 
 describe.for(BOTH_WAYS)(
-  'a process of the %s version, and then one of the %s',
+  'a process of the %s version and one of the %s version',
   ([first, second]) => {
     let a: Application;
     let b: Application;
-    /** Each direction has records of its own. */
+    /** Each order of the versions uses its own Leases. */
     const named = (name: string): string => `${name}-${first}`;
     const [older, younger] = [named('older'), named('younger')];
     /** Version 0.1.0 has no retries. */
@@ -58,7 +58,7 @@ describe.for(BOTH_WAYS)(
       await b.asks('resize', desks, 3, 3);
     });
 
-    it('take several locks at once, whatever the order', async () => {
+    it('acquire several locks at once, in any order', async () => {
       const [x, y] = [named('x'), named('y')];
       const fences = await a.asks('lockAll', x, y);
       const next = b.asks('lockAll', y, x);
@@ -68,7 +68,7 @@ describe.for(BOTH_WAYS)(
       await b.asks('release', `${y},${x}`);
     });
 
-    it('follow each other in an election, and read what the leader publishes', async () => {
+    it('transfer leadership, and read the value that the leader publishes', async () => {
       const election = named('election');
       const fence = await a.asks('lead', election, 'http://a');
       expect(await b.asks('sees', election, older)).toBe('http://a');
@@ -79,13 +79,13 @@ describe.for(BOTH_WAYS)(
       await b.asks('resign');
     });
 
-    it('run a job once', async () => {
+    it('run a job only once', async () => {
       const job = named('job');
       expect(await a.asks('runDaily', job)).toBe(true);
       expect(await b.asks('runDaily', job)).toBe(false);
     });
 
-    it('try a failed job again only if the program that has begun it asks for that', async () => {
+    it('retry a failed job only if the version that started the run supports retries', async () => {
       const job = named('failing');
       expect(await a.asks('failDaily', job)).toBe(true);
       expect(await b.asks('failDaily', job)).toBe(bothRetry);
@@ -108,14 +108,14 @@ describe.for(BOTH_WAYS)(
       await open;
     });
 
-    it('meet at a barrier, again and again', async () => {
+    it('meet at a barrier for several generations', async () => {
       const barrier = named('barrier');
       for (let generation = 0; generation < 3; generation += 1) {
         await Promise.all([a.asks('arrive', barrier, 2), b.asks('arrive', barrier, 2)]);
       }
     });
 
-    it('go on with all that a process had when it died', async () => {
+    it('take over the locks, permits and shards of a process that died', async () => {
       const [lock, book, desks, crew] = [
         named('left'),
         named('open'),

@@ -6,10 +6,10 @@ import { emptyDirectory, exportsOf, faultsOf, openDeclarations } from './declara
 
 const { released, current } = PACKAGES;
 
-/** Types to which a version may add, as programs are to expect: what there was has to stay. */
+/** Union types that may gain members in a new version, but must keep the existing ones. */
 const GROWING = ['LeaseholdEvent', 'LeaseholdErrorCode'] as const;
 
-it('the declarations take, return and export all that the released ones do', () => {
+it('the type declarations are compatible with the released ones and have all their exports', () => {
   const directory = emptyDirectory('declarations');
   for (const version of VERSIONS) openDeclarations(version, directory);
   const old = join(directory, 'released');
@@ -30,7 +30,7 @@ it('the declarations take, return and export all that the released ones do', () 
     writeFileSync(file, lines.join('\n'));
     return file;
   };
-  // Programs give these modules a client of the current version. What that can do is compared below.
+  // Programs pass a client of the current version to these modules. The client's own compatibility is checked below.
   for (const name of ['redlock', 'nestjs']) {
     const path = join(old, name, 'index.d.ts');
     if (!existsSync(path)) continue;
@@ -76,14 +76,14 @@ it('the programs in the docs and the examples of the released version compile', 
   const surroundings = readFileSync(join(released, 'scripts/examples.d.ts'), 'utf8');
   const given = join(directory, 'given.d.ts');
   writeFileSync(given, surroundings.replace('../src/index.ts', 'leasehold'));
-  // These have signatures, and no programs.
+  // The reference pages contain signatures, not programs.
   const exclude = ['docs/reference*.md'];
   const pages = globSync(['README.md', 'docs/**/*.md'], { cwd: released, exclude });
   const files = pages.flatMap((page) => {
     const text = readFileSync(join(released, page), 'utf8');
     return [...text.matchAll(/^```ts\n([\s\S]*?)^```$/gm)].map(([, block = ''], at) => {
       const file = join(directory, `${page.replace(/\W+/g, '-')}-${String(at)}.ts`);
-      // An export makes a module of it, so that equal names do not clash.
+      // The export turns the file into a module, so that equal names do not clash.
       writeFileSync(file, `${block}\nexport {};\n`);
       return file;
     });
@@ -95,7 +95,7 @@ it('the programs in the docs and the examples of the released version compile', 
     'leasehold/redlock': [join(current, 'dist/redlock/index.d.mts')],
     'leasehold/*': [join(current, 'dist/*/index.d.ts')],
   };
-  // Users of Nest write decorators.
+  // NestJS programs use decorators.
   const options = { paths, experimentalDecorators: true };
   expect(faultsOf([given, ...files], options)).toEqual([]);
 });

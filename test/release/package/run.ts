@@ -1,6 +1,6 @@
 /**
- * `npm run package-check`: packs and installs the package as users do, and runs programs with it. The tests run
- * the sources.
+ * `npm run package-check`: packs and installs the package as users do, and runs programs with it. Most other tests run
+ * only the sources.
  */
 import { spawnSync } from 'node:child_process';
 import {
@@ -112,7 +112,7 @@ function folder(name: string): string {
   return path;
 }
 
-/** @throws Error with all that the command has printed */
+/** @throws Error with the complete output if the command fails */
 function run(cwd: string, command: string, ...words: readonly string[]): void {
   const env = { ...process.env, ...environment };
   const { status, error, stdout, stderr } = spawnSync(command, words, {
@@ -131,7 +131,7 @@ function install(cwd: string, ...sources: readonly string[]): void {
   run(cwd, 'npm', 'install', ...sources);
 }
 
-/** With the declarations of the package checked as well. */
+/** Compiles the programs, and also type-checks the declarations of the package. */
 function compile(cwd: string, programs: readonly string[], ...options: readonly string[]): void {
   for (const name of programs) copyFileSync(join(PROGRAMS, name), join(cwd, name));
   const types = ['--types', 'node', '--typeRoots', join(ROOT, 'node_modules/@types')];
@@ -145,7 +145,7 @@ async function startOperator(): Promise<void> {
   await operator.end();
 }
 
-/** Two processes share a job and a lock, and release all when they end. */
+/** Runs two NestJS processes that share a job and a lock, and release both on shutdown. */
 async function runNest(name: string, major: string, ...options: string[]): Promise<void> {
   const cwd = folder(name);
   const nest = ['common', 'core', 'platform-express'].map((one) => `@nestjs/${one}@${major}`);
@@ -164,7 +164,7 @@ async function runNest(name: string, major: string, ...options: string[]): Promi
     await second.printed(/waiting for invoice-7/);
     await eventually('three runs of the job', () => ticksOf(first, second).length >= 3);
 
-    // Nest answers the request that it has, which keeps its lock for so long.
+    // During shutdown, NestJS finishes the request in flight, which keeps its lock until then.
     first.child.kill('SIGTERM');
     await first.printed(/shutting down/);
     if (second.output.includes('paying 7')) throw new Error('two processes have the lock');
@@ -182,7 +182,7 @@ async function runNest(name: string, major: string, ...options: string[]): Promi
   if (new Set(ticks).size < ticks.length) throw new Error(`a tick ran twice: ${ticks.join(', ')}`);
 }
 
-/** Asks for the payment of an invoice, which waits until the test writes to the program. */
+/** Requests the payment of an invoice. The request blocks until the test writes to the program's standard input. */
 async function startToPay(program: Program): Promise<{ readonly answer: Promise<string> }> {
   const [, url = ''] = await program.printed(/listening on (.+)/);
   const answer = fetch(`${url}/pay/7`).then((response) => response.text());

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { protobufToJson } from '../../../src/testing/api-server/protobuf.ts';
 
-/** A field: a number is written as a varint, anything else with its length before it. */
+/** Encodes a protobuf field: a number as a varint, anything else length-delimited. */
 function field(number: number, value: number | string | Buffer): Buffer {
   if (typeof value === 'number') {
     return Buffer.concat([varint(number << 3), varint(value)]);
@@ -27,7 +27,7 @@ function envelope(apiVersion: string, kind: string, object: Buffer): Buffer {
   return message(Buffer.from('k8s\0'), field(1, type), field(2, object));
 }
 
-it('reads a Lease: texts, numbers, maps and times', () => {
+it('decodes a Lease with strings, numbers, maps and timestamps', () => {
   const entry = message(field(1, 'note'), field(2, 'ä'));
   const time = message(field(1, 1_767_225_600), field(2, 123_456_000));
   const lease = message(
@@ -47,7 +47,7 @@ it('reads a Lease: texts, numbers, maps and times', () => {
   });
 });
 
-it('reads a Pod: lists, and structs that are embedded in another', () => {
+it('decodes a Pod with lists and embedded structs', () => {
   const volume = message(field(1, 'cache'), field(2, message(field(2, field(1, 'Memory')))));
   const port = message(field(2, 0), field(3, 80));
   const container = message(field(1, 'main'), field(6, port), field(2, 'image'));
@@ -65,7 +65,7 @@ it('reads a Pod: lists, and structs that are embedded in another', () => {
   });
 });
 
-it('refuses what it does not know, and what ends too early', () => {
+it('rejects unknown kinds, truncated input and non-protobuf input', () => {
   const unknown = envelope('apps/v1', 'Deployment', Buffer.alloc(0));
   expect(() => protobufToJson(unknown)).toThrow('no kind "Deployment" is registered');
   expect(() => protobufToJson(Buffer.from('k8s\0\x0a'))).toThrow('ends too early');

@@ -17,7 +17,7 @@ interface ApiObject {
   readonly reason?: string;
   readonly message?: string;
   readonly details?: { readonly causes?: readonly { readonly reason: string }[] };
-  /** Of a TokenRequest. */
+  /** Present in the response to a TokenRequest. */
   readonly status?: { readonly token: string };
 }
 
@@ -26,7 +26,7 @@ interface WatchEvent {
   readonly object: ApiObject & { readonly code?: number };
 }
 
-/** A handler in virtual time, and one who asks it. */
+/** An API handler in virtual time, with helpers to send requests to it. */
 export class Served {
   readonly time = new VirtualTime();
   readonly handler: ApiHandler;

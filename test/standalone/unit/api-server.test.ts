@@ -9,7 +9,7 @@ beforeEach(() => {
   served = new Served();
 });
 
-it('a watch sends a bookmark a minute once there is a newer version, one before its end, and then ends', async () => {
+it('a watch sends a bookmark every minute once there is a newer version, and a last one before its timeout', async () => {
   const from = served.create('before').metadata.resourceVersion;
   const query = `resourceVersion=${from}&allowWatchBookmarks=true&timeoutSeconds=150`;
   const watch = served.watch(query);
@@ -25,7 +25,7 @@ it('a watch sends a bookmark a minute once there is a newer version, one before 
   expect(watch.ended).toBe(true);
 });
 
-it('a list keeps a bounded history', () => {
+it('a watch from a version beyond the history limit gets a 410', () => {
   served = new Served({ history: 10 });
   const { resourceVersion } = served.create('a').metadata;
   for (let count = 0; count < 30; count += 1) {
@@ -35,11 +35,11 @@ it('a list keeps a bounded history', () => {
   expect(watch.events).toMatchObject([{ type: 'ERROR', object: { code: 410 } }]);
 });
 
-describe('what happens by itself', () => {
+describe('the emulated controllers', () => {
   const pods = '/api/v1/namespaces/default/pods';
   const container = { containers: [{ name: 'main', image: 'none' }] };
 
-  it('removes the Leases of a Pod that is gone, and those of none that ever was', async () => {
+  it('delete Leases whose owner Pod was deleted or never existed', async () => {
     const pod = served.send('POST', pods, { metadata: { name: 'p' }, spec: container }).body;
     const owner = { apiVersion: 'v1', kind: 'Pod', name: 'p' };
     served.create('session', { ownerReferences: [{ ...owner, uid: pod.metadata.uid }] });
@@ -52,7 +52,7 @@ describe('what happens by itself', () => {
     expect(served.send('GET', `${LEASES}/session`).status).toBe(404);
   });
 
-  it('ends a namespace when what is in it has gone', async () => {
+  it('remove a terminating namespace once it is empty', async () => {
     const leases = LEASES.replace('default', 'n');
     served.send('POST', '/api/v1/namespaces', { metadata: { name: 'n' } });
     served.send('POST', leases, { metadata: { name: 'a' } });
@@ -72,7 +72,7 @@ describe('what happens by itself', () => {
   });
 });
 
-it('tokens are refused when they were changed, and when their Pod is gone', () => {
+it('a token is rejected if it was modified or its Pod was deleted', () => {
   const pods = '/api/v1/namespaces/default/pods';
   const spec = { nodeName: 'node-1', containers: [{ name: 'main', image: 'none' }] };
   const pod = served.send('POST', pods, { metadata: { name: 'p' }, spec }).body;
@@ -98,7 +98,7 @@ it('tokens are refused when they were changed, and when their Pod is gone', () =
   expect(served.send('GET', LEASES).status).toBe(401);
 });
 
-it('the state goes on with another handler: objects, versions, and no history', () => {
+it('a handler restored from a saved state has its objects and versions, but no history', () => {
   const before = served.create('a').metadata;
   const state = JSON.parse(JSON.stringify(served.handler.store.state())) as NonNullable<
     ApiHandlerOptions['state']
@@ -111,7 +111,7 @@ it('the state goes on with another handler: objects, versions, and no history', 
   expect(late.events).toMatchObject([{ type: 'ERROR', object: { code: 410 } }]);
 });
 
-it('a server without watch lists has the last changes of all Leases in its cache', () => {
+it('without WatchList, the watch cache holds only the last 100 changes of all Leases', () => {
   served.handler.watchDialect = 'no-watch-list';
   served.create('a');
   const from = served.create('b').metadata.resourceVersion;

@@ -5,7 +5,7 @@ import { HOLDER_PREFIX, QUEUE_PREFIX } from '../../../src/protocol/record.ts';
 
 const SESSIONS = ['0a', '0b', '0c', '0d', '0e'];
 
-/** An entry's annotation, of one of few sessions and attempts so that ids meet. */
+/** The annotation of an entry. Sessions and counters come from small sets, so that ids collide. */
 const line = fc
   .record({
     session: fc.constantFrom(...SESSIONS),
@@ -52,7 +52,7 @@ export function lockLeases(holders = 1): fc.Arbitrary<Lease> {
     }));
 }
 
-/** Which sessions are dead: a subset. */
+/** A predicate that marks a random subset of the sessions as dead. */
 export const deadSessions = fc.subarray(SESSIONS).map((dead) => {
   const names = new Set(dead.map((session) => `pod-${session}`));
   return (entry: Entry): boolean => names.has(entry.session);

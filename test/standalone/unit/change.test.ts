@@ -12,7 +12,7 @@ function sight(known: Lease | undefined, read: () => ReturnType<Sight['read']>):
   return { name: 'x', version: 1n, changes: 1, state: () => ({ lease: known }), read };
 }
 
-it('a change is written before anything else can happen after the decision', async () => {
+it('the write of a change starts synchronously after the decision', async () => {
   const happened: string[] = [];
   const view = sight(lease, () => Promise.reject(new Error('not read')));
   await change<undefined>({ view, clock, pace }, () => {
@@ -28,7 +28,7 @@ it('a change is written before anything else can happen after the decision', asy
   expect(happened).toEqual(['written', 'something else']);
 });
 
-it('a Lease that a watch tells of is not fresh after a read that found none', async () => {
+it('a Lease from the watch cache is not fresh after a read returned 404', async () => {
   const view = sight(lease, () => Promise.resolve(notFound('x')));
   const looks: boolean[] = [];
   await change<undefined>({ view, clock, pace }, (_, { isFresh }) => {

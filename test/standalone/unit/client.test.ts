@@ -16,20 +16,23 @@ describe('identity', () => {
   const elsewhere = { access: { server: 'https://elsewhere:6443' }, namespace: 'billing' };
 
   it.each([
-    ['https://[fd00::1]', 'is an owner', true],
-    ['https://kubernetes.default.svc', 'is an owner', true],
-    ['https://10.0.0.1', 'is none, as another cluster does not know it', false],
-  ])('is overridden by the environment, whose Pod at %s %s', (server, _, isOwner) => {
-    const pod = { POD_NAME: 'p', POD_UID: 'u', POD_NAMESPACE: 'billing' };
-    const env = { ...pod, KUBERNETES_SERVICE_HOST: 'fd00::1', KUBERNETES_SERVICE_PORT: '443' };
-    const identity = identityOf(env, undefined, { ...elsewhere, access: { server } }, undefined);
-    expect(identity).toEqual({
-      name: 'p',
-      owner: isOwner ? { apiVersion: 'v1', kind: 'Pod', name: 'p', uid: 'u' } : undefined,
-    });
-  });
+    ['https://[fd00::1]', 'is the owner', true],
+    ['https://kubernetes.default.svc', 'is the owner', true],
+    ['https://10.0.0.1', 'is not the owner, because it is in another cluster', false],
+  ])(
+    'is taken from the environment, and with the API server at %s the Pod %s',
+    (server, _, isOwner) => {
+      const pod = { POD_NAME: 'p', POD_UID: 'u', POD_NAMESPACE: 'billing' };
+      const env = { ...pod, KUBERNETES_SERVICE_HOST: 'fd00::1', KUBERNETES_SERVICE_PORT: '443' };
+      const identity = identityOf(env, undefined, { ...elsewhere, access: { server } }, undefined);
+      expect(identity).toEqual({
+        name: 'p',
+        owner: isOwner ? { apiVersion: 'v1', kind: 'Pod', name: 'p', uid: 'u' } : undefined,
+      });
+    },
+  );
 
-  it('tells the processes of a machine apart, and is the name of the Pod that a container has as host', () => {
+  it('is the hostname and pid outside a cluster, and the hostname alone in a Pod', () => {
     const nameIn = (env: NodeJS.ProcessEnv) =>
       identityOf(env, undefined, elsewhere, undefined).name;
     expect(nameIn({})).toBe(`${hostname()}-${String(process.pid)}`);
@@ -37,14 +40,14 @@ describe('identity', () => {
   });
 
   it.each([undefined, 'Bearer opaque', 'Basic eA==', 'Bearer a.b.c', bearer({ sub: 'me' })])(
-    'is none in %s',
+    'has no Pod claims for the authorization header %s',
     (authorization) => {
       expect(podClaims(authorization)).toBeUndefined();
     },
   );
 });
 
-it('systemClock calls nobody before the time by its own clock, as who looks at it then may wait for ever', async () => {
+it('systemClock never fires a timer early, which could leave a caller that checks the time waiting forever', async () => {
   const clock = systemClock();
   for (let round = 0; round < 50; round += 1) {
     const from = clock.now();
@@ -62,11 +65,11 @@ describe('connect', () => {
     [{ namespace: 'Not_A_Namespace' }, 'INVALID_ARGUMENT'],
     [{ identity: '' }, 'INVALID_ARGUMENT'],
     [{ kubeconfig: '/nonexistent/kubeconfig' }, 'CONFIGURATION'],
-  ])('refuses %o before any request', async (options, code) => {
+  ])('rejects %o before sending any request', async (options, code) => {
     await expect(connect(options)).rejects.toMatchObject({ name: 'LeaseholdError', code });
   });
 
-  it('tells its version as package.json does', () => {
+  it('reports the version from package.json', () => {
     const { version } = JSON.parse(readFileSync('package.json', 'utf8')) as { version: string };
     expect(VERSION).toBe(version);
   });

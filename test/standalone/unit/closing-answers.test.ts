@@ -13,42 +13,45 @@ const untilOver = async (observed: AsyncIterable<unknown>): Promise<void> => {
   for await (const _ of observed);
 };
 
-/** All that may wait for another process, which holds or leads `busy`. */
+/** All calls that can block on another process, which holds or leads the `busy` resources. */
 const WAITS: Record<string, Wait> = {
   'a lock': (client) => client.lock('busy').acquire(),
-  'a lock to run under': (client) => client.lock('busy').run(() => undefined),
-  'a lock of several': (client) => client.lockAll(['busy', 'free']).acquire(),
-  'a read': (client) => client.readWriteLock('busy').read.acquire(),
-  'a write': (client) => client.readWriteLock('busy').write.acquire(),
+  'a lock with run()': (client) => client.lock('busy').run(() => undefined),
+  'lockAll()': (client) => client.lockAll(['busy', 'free']).acquire(),
+  'a read lock': (client) => client.readWriteLock('busy').read.acquire(),
+  'a write lock': (client) => client.readWriteLock('busy').write.acquire(),
   'a semaphore': (client) => client.semaphore('busy-permits', { permits: 1 }).acquire(),
   'an election': (client) => client.election('busy-election').acquire(),
-  'an election to run under': (client) => client.election('busy-election').run(untilAborted),
+  'an election with run()': (client) => client.election('busy-election').run(untilAborted),
   'a latch': (client) => client.latch('imported', { count: 2 }).wait(),
   'a barrier': (client) => client.barrier('phase', { parties: 2 }).arrive(),
   'the next tick of a job': (client) => client.once('report', HOURLY).run(() => undefined),
-  'shards that go to others': (client) => client.shards('orders', { count: 2 }).run(untilAborted),
+  'shards with run()': (client) => client.shards('orders', { count: 2 }).run(untilAborted),
 };
 
-/** Loops that end with the client. */
+/** Observation loops, which end when the client is closed. */
 const LOOPS: Record<string, Wait> = {
   'the next leader': (client) => untilOver(client.election('busy-election').observe()),
   'a change of a group': (client) => untilOver(client.group('workers').observe()),
 };
 
-/** Those that wait for nobody else, and are refused once the client is being closed. */
+/** All calls that are rejected while the client is closing, including those that never block. */
 const CALLS: Record<string, Wait> = {
   ...WAITS,
-  'a try': (client) => client.lock('free').tryAcquire(),
-  'a try of several': (client) => client.lockAll(['free']).tryAcquire(),
-  'a try of a semaphore': (client) => client.semaphore('free', { permits: 1 }).tryAcquire(),
-  'a counter': (client) => client.counter('orders').add(),
-  'a count of a latch': (client) => client.latch('imported', { count: 2 }).countDown(),
-  'a group': (client) => client.group('workers').join(),
-  'the members of a group': (client) => client.group('workers').members(),
-  'a try of a job': (client) => client.once('report', HOURLY).tryRun(() => undefined),
+  'a lock with tryAcquire()': (client) => client.lock('free').tryAcquire(),
+  'lockAll() with tryAcquire()': (client) => client.lockAll(['free']).tryAcquire(),
+  'a semaphore with tryAcquire()': (client) =>
+    client.semaphore('free', { permits: 1 }).tryAcquire(),
+  'a counter increment': (client) => client.counter('orders').add(),
+  'a latch countdown': (client) => client.latch('imported', { count: 2 }).countDown(),
+  'a group membership': (client) => client.group('workers').join(),
+  'the member list of a group': (client) => client.group('workers').members(),
+  'a job with tryRun()': (client) => client.once('report', HOURLY).tryRun(() => undefined),
 };
 
-/** A process that has everything that others wait for, and one that has a lock and is about to end. */
+/**
+ * Starts a process that holds the `busy` resources, and returns a second one that holds a lock and is about to close.
+ */
 async function two(cluster: TestCluster): Promise<TestProcess> {
   const { leasehold } = cluster.process('other');
   await leasehold.lock('busy').acquire();
@@ -59,7 +62,7 @@ async function two(cluster: TestCluster): Promise<TestProcess> {
   return ending;
 }
 
-/** What the process has still to give back, when its caller learns how the call has ended. */
+/** Lists the locks and the session that the process has not released yet. */
 function whatIsLeft(cluster: TestCluster, { name, events }: TestProcess): string[] {
   const locks = ['own', 'busy', 'busy-permits', 'free', 'a'];
   const named = locks.filter((lock) =>
@@ -69,9 +72,9 @@ function whatIsLeft(cluster: TestCluster, { name, events }: TestProcess): string
   return [...named, ...(hasSession ? ['its session'] : [])];
 }
 
-describe('a program that may end by the rejection of its wait leaves nothing behind', () => {
+describe('a call settles only after cleanup, so that the program can exit safely', () => {
   it.each(Object.entries({ ...WAITS, ...LOOPS }))(
-    'for %s, when its client is closed',
+    'when the client is closed while waiting for %s',
     async (_, wait) => {
       await using cluster = new TestCluster();
       const ending = await two(cluster);
@@ -86,26 +89,29 @@ describe('a program that may end by the rejection of its wait leaves nothing beh
     },
   );
 
-  it.each(Object.entries(CALLS))('for %s, called while it is closed', async (_, call) => {
-    await using cluster = new TestCluster();
-    const ending = await two(cluster);
-    const closing = ending.leasehold.close();
-    let left: string[] | undefined;
-    const refused = call(ending.leasehold).catch((error: unknown) => {
-      left = whatIsLeft(cluster, ending);
-      return error;
-    });
-    await cluster.settled(closing);
-    expect(await cluster.settled(refused)).toMatchObject({ code: 'CLOSED' });
-    expect(left).toEqual([]);
-  });
+  it.each(Object.entries(CALLS))(
+    'when %s is requested while the client is closing',
+    async (_, call) => {
+      await using cluster = new TestCluster();
+      const ending = await two(cluster);
+      const closing = ending.leasehold.close();
+      let left: string[] | undefined;
+      const refused = call(ending.leasehold).catch((error: unknown) => {
+        left = whatIsLeft(cluster, ending);
+        return error;
+      });
+      await cluster.settled(closing);
+      expect(await cluster.settled(refused)).toMatchObject({ code: 'CLOSED' });
+      expect(left).toEqual([]);
+    },
+  );
 
   it.each<[string, Wait]>([
     ['a lock', (client) => client.lock('busy').acquire({ timeout: '5s' })],
-    ['a lock of several', (client) => client.lockAll(['a', 'busy']).run(noop, { timeout: '5s' })],
-    ['a read', (client) => client.readWriteLock('busy').read.acquire({ timeout: '5s' })],
+    ['lockAll()', (client) => client.lockAll(['a', 'busy']).run(noop, { timeout: '5s' })],
+    ['a read lock', (client) => client.readWriteLock('busy').read.acquire({ timeout: '5s' })],
     ['permits', (client) => client.semaphore('busy-permits', ONE).acquire({ timeout: '5s' })],
-  ])('for %s that was not granted in time', async (_, wait) => {
+  ])('when the wait for %s times out', async (_, wait) => {
     await using cluster = new TestCluster();
     const { leasehold } = cluster.process('other');
     await leasehold.lock('busy').acquire();
@@ -119,7 +125,7 @@ describe('a program that may end by the rejection of its wait leaves nothing beh
     expect(left).toEqual(['its session']);
   });
 
-  it('nor does work that takes its time to end', async () => {
+  it('when close() has to wait for slow work', async () => {
     await using cluster = new TestCluster();
     const ending = await two(cluster);
     const { leasehold } = ending;
@@ -142,27 +148,24 @@ describe('a program that may end by the rejection of its wait leaves nothing beh
 });
 
 it.each([
-  ['inside of the work', '1s'],
-  ['outside of it', '6s'],
-])(
-  'a client that is being closed does not wait for work that waits for it, where the call was made %s',
-  async (where, within) => {
-    await using cluster = new TestCluster();
-    const { leasehold } = await two(cluster);
-    const wait = (): Promise<unknown> => leasehold.lock('busy').acquire();
-    const outside = where === 'outside of it' ? wait() : undefined;
-    const working = leasehold.lock('work').run(() => outside ?? wait());
-    const refused = working.catch((error: unknown) => error);
-    await cluster.advance('1s');
-    let isClosed = false;
-    void leasehold.close().then(() => (isClosed = true));
-    await cluster.advance(within);
-    expect(isClosed).toBe(true);
-    expect(await refused).toMatchObject({ code: 'CLOSED' });
-  },
-);
+  ['inside the work', '1s'],
+  ['outside the work', '6s'],
+])('close() does not deadlock with work that awaits a lock requested %s', async (where, within) => {
+  await using cluster = new TestCluster();
+  const { leasehold } = await two(cluster);
+  const wait = (): Promise<unknown> => leasehold.lock('busy').acquire();
+  const outside = where === 'outside the work' ? wait() : undefined;
+  const working = leasehold.lock('work').run(() => outside ?? wait());
+  const refused = working.catch((error: unknown) => error);
+  await cluster.advance('1s');
+  let isClosed = false;
+  void leasehold.close().then(() => (isClosed = true));
+  await cluster.advance(within);
+  expect(isClosed).toBe(true);
+  expect(await refused).toMatchObject({ code: 'CLOSED' });
+});
 
-it('a wait is refused in the end where the API server does not answer', async () => {
+it('close() eventually rejects a pending wait even if the API server is unreachable', async () => {
   await using cluster = new TestCluster();
   const ending = await two(cluster);
   let refusal: unknown;

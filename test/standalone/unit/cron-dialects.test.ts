@@ -27,7 +27,7 @@ it.each([
   ['Mon..Fri *-*-* 10:00:00', "cron: '0 10 * * MON-FRI'"],
   ['Mon,Thu 08:30', "cron: '30 8 * * MON,THU'"],
   ['*-*-01 04:00:30', "cron: '30 0 4 1 * *'"],
-])('%s is refused, with %s', (cron, options) => {
+])('the foreign schedule %s is rejected with the suggestion %s', (cron, options) => {
   const job = (): unknown => planOf('report', { cron, atMost: '1m' }, 0);
   expect(job).toThrow(failure('INVALID_ARGUMENT', options));
   const line = /^cron: '(.*?)'/.exec(options)?.[1];
@@ -35,13 +35,13 @@ it.each([
     expect(ticksOf({ every: undefined, cron: line, timeZone: 'UTC' }).next(0)).toBeGreaterThan(0);
 });
 
-describe('any expression', () => {
+describe('a cron expression', () => {
   const number = (max: number): fc.Arbitrary<string> =>
     fc.oneof(fc.constant('*'), fc.integer({ min: 1, max }).map(String));
   const times = fc.tuple(number(59), number(23), number(12));
   const days = fc.uniqueArray(fc.integer({ min: 0, max: 6 }), { minLength: 1 });
 
-  it('of AWS leads to one with the same ticks', () => {
+  it('in AWS syntax is translated to one with the same ticks', () => {
     fc.assert(
       fc.property(times, days, ([minute, hour, month], weekdays) => {
         const names = weekdays.map((day) => DAYS[day]).join(',');
@@ -55,7 +55,7 @@ describe('any expression', () => {
     );
   });
 
-  it('of our own is no foreign one, with seconds or without, nor with ? for any day', () => {
+  it('in our own syntax is not reported as foreign, with or without seconds and `?`', () => {
     const day = fc.constantFrom('*', '?', 'L', 'LW', '15W', '1,15', '*/2');
     const weekday = fc.constantFrom('*', '?', 'MON-FRI', '5L', '5#2', '0', '7');
     fc.assert(

@@ -27,7 +27,7 @@ function lock(name: string, holders: readonly Entry[], queue: readonly Entry[]):
   return { namespace: 'ns', lease: name, name, holders, queue, resized: undefined };
 }
 
-/** That a task waits in a lock and keeps others. */
+/** The report that a task waits for the lock `name` while it holds the locks in `keeps`. */
 function waits(task: number, name: string, keeps: readonly string[]): HeldUp {
   const tag = `-${String(task)}`;
   return {
@@ -41,8 +41,8 @@ function waits(task: number, name: string, keeps: readonly string[]): HeldUp {
   };
 }
 
-describe('who waits for whom', () => {
-  it('is none of two tasks of one process, as far as only the process is known', () => {
+describe('deadlock detection', () => {
+  it('finds no cycle between two tasks of one process if only the process is known', () => {
     const locks = [
       lock('x', [entry(1, 'x', { mode: 'shared' })], [entry(1, 'x', ALONE)]),
       lock('y', [entry(2, 'y', ALONE)], [entry(1, 'y', ALONE)]),
@@ -54,7 +54,7 @@ describe('who waits for whom', () => {
     expect([...new WaitGraph(locks, all).cycles()]).toEqual([]);
   });
 
-  it('is none where a newer version holds, or waits, in a way that is not known', () => {
+  it('finds no cycle through an entry of an unknown newer version', () => {
     const newer = { ...entry(1, 'x', ALONE), version: 2 };
     const all = [waits(1, 'y', ['x']), waits(2, 'x', ['y'])];
     for (const holder of [newer, entry(1, 'x', ALONE)]) {
@@ -67,7 +67,7 @@ describe('who waits for whom', () => {
     }
   });
 
-  it('is what is left when all have gone on who can', () => {
+  it('finds a cycle if and only if some tasks can never proceed', () => {
     fc.assert(
       fc.property(arbitraryTasks(), (tasks) => {
         const { locks, all } = stateOf(tasks);
@@ -88,13 +88,13 @@ describe('who waits for whom', () => {
 
 interface Task {
   readonly number: number;
-  /** In the order of the locks: how it holds each, if it does. */
+  /** For each lock, the mode in which the task holds it, or undefined. */
   readonly holds: readonly (Ask | undefined)[];
   readonly waits: { readonly lock: number; readonly ask: Ask } | undefined;
 }
 
 const LOCKS = ['a', 'b', 'c', 'd'];
-/** The last one is a semaphore. */
+/** The permits of the last lock, which is a semaphore. */
 const PERMITS = 3;
 
 function arbitraryTasks(): fc.Arbitrary<readonly Task[]> {
@@ -116,7 +116,7 @@ function arbitraryTasks(): fc.Arbitrary<readonly Task[]> {
     .map((tasks) => tasks.map((task, number) => ({ number, ...task })));
 }
 
-/** The locks as these tasks hold them, as far as they may beside each other, and wait for them. */
+/** Builds the locks that these tasks hold and wait for. Holds that conflict with earlier ones are dropped. */
 function stateOf(tasks: readonly Task[]) {
   const locks = LOCKS.map((name, index) => {
     const holders: Entry[] = [];
@@ -145,7 +145,10 @@ function stateOf(tasks: readonly Task[]) {
   return { locks, all: all.filter(({ keeps }) => keeps.length > 0) };
 }
 
-/** The sessions that wait for ever when everybody who can goes on, and gives back all that it holds. */
+/**
+ * The reference model: lets every task that can proceed finish and release its locks, and returns the sessions that are
+ * still waiting.
+ */
 function leftOf(tasks: readonly Task[], locks: readonly ContendedLock[]): ReadonlySet<string> {
   const now = locks.map(({ holders, queue }) => ({ holders: [...holders], queue: [...queue] }));
   for (let isMoving = true; isMoving;) {
@@ -169,11 +172,11 @@ function leftOf(tasks: readonly Task[], locks: readonly ContendedLock[]): Readon
   return new Set(now.flatMap(({ queue }) => queue.map(({ session }) => session)));
 }
 
-describe('what a session tells of its waits', () => {
+describe('the waits annotation of a session', () => {
   const read = (text: string): readonly Wait[] =>
     waitsOf({ metadata: { name: 's', annotations: { [WAITS_ANNOTATION]: text } } });
 
-  it('is left out where it cannot be read, and where there is no room', () => {
+  it('skips malformed waits when read, and is truncated to its size limit when written', () => {
     const known = '1:inside:ns/x:0a-1:0a-2';
     expect(read(`2:guessed:ns/x:0a-1:0a-2 ${known} x 3:inside:ns/x:0a-1:`)).toHaveLength(1);
     expect(read(`${known},,0a-3`)).toEqual([]);

@@ -15,7 +15,7 @@ describe('the options of an election', () => {
     return () => cluster[Symbol.asyncDispose]();
   });
 
-  it('take effect although it was named without them before', async () => {
+  it('take effect even if the election was first requested without them', async () => {
     const named = leasehold.election('web');
     const { identity } = named;
     let asked = 0;
@@ -30,7 +30,7 @@ describe('the options of an election', () => {
     expect(await named.candidates()).toEqual([{ identity, priority: 10 }]);
   });
 
-  it('need not be said again, and may be', () => {
+  it('may be omitted or repeated in later calls', () => {
     const election = leasehold.election('web', chosen);
     for (const options of [
       {},
@@ -42,7 +42,7 @@ describe('the options of an election', () => {
   });
 
   it.each<ElectionOptions>([{ priority: 5 }, { leaderLabel: true }, { identity: 'me' }])(
-    'are refused where it has others: %o',
+    'are rejected if they conflict with earlier ones: %o',
     (options) => {
       leasehold.election('web', chosen);
       const [name] = Object.keys(options);
@@ -52,13 +52,13 @@ describe('the options of an election', () => {
     },
   );
 
-  it('are refused once it has stood without them', async () => {
+  it('are rejected once the election has campaigned without them', async () => {
     await (await leasehold.election('web').acquire()).resign();
     expect(() => leasehold.election('web', chosen)).toThrow('before it stands');
   });
 });
 
-describe('options of an election', () => {
+describe('election settings', () => {
   const policyOf = (options: object) => electionSettings(options, 'me');
 
   it('have defaults', () => {
@@ -84,7 +84,7 @@ describe('options of an election', () => {
     { health: true },
     { healthTimeout: '1s' },
     { health: () => true, healthTimeout: 0 },
-  ])('that cannot be are refused: %j', (options) => {
+  ])('are rejected if invalid: %j', (options) => {
     expect(() => policyOf(options)).toThrow(failure('INVALID_ARGUMENT'));
   });
 });

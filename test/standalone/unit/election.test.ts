@@ -19,7 +19,7 @@ import { lastTerm } from '../../../src/protocol/last-term.ts';
 const T0 = '2026-01-01T00:00:00.000000Z';
 const T1 = '2026-01-01T00:00:05.000000Z';
 
-/** A Lease as client-go leaves it, with what others put on it. */
+/** A Lease as client-go writes it, with extra fields set by other programs. */
 const held: Lease = {
   metadata: { name: 'x', uid: 'u', resourceVersion: '5', annotations: { note: 'kept' } },
   spec: {
@@ -32,8 +32,8 @@ const held: Lease = {
   },
 };
 
-describe('an election Lease, field for field as client-go writes it', () => {
-  it('counts a transition when it is taken over, also from nobody', () => {
+describe('an election Lease in the format of client-go', () => {
+  it('increments leaseTransitions on a takeover, even if it was free', () => {
     const expected = {
       holderIdentity: 'me',
       leaseDurationSeconds: 10,
@@ -48,24 +48,24 @@ describe('an election Lease, field for field as client-go writes it', () => {
     expect(notesOf(takenOver(held, 'me', 10, T1))).toEqual(held.metadata.annotations);
   });
 
-  it('carries the note of a transfer until somebody takes it', () => {
+  it('keeps the transfer annotation until the next takeover', () => {
     const note = released(held, T1, 'resigned', 'b');
     expect(transferTarget(note)).toBe('b');
     expect(notesOf(note)).toEqual({ note: 'kept', 'leasehold.dev/transfer-to': 'b' });
     expect(transferTarget(released(note, T1, 'resigned'))).toBeUndefined();
     const taken = takenOver(note, 'c', 15, T1);
     expect(notesOf(taken)).toEqual({ note: 'kept' });
-    // A note on a Lease that somebody holds means nothing.
+    // The transfer annotation is ignored while the Lease has a holder.
     expect(transferTarget({ ...note, spec: { holderIdentity: 'x' } })).toBeUndefined();
   });
 
-  it('carries how long a leader had stood that stands no more, until somebody takes it', () => {
+  it('keeps the `stood` annotation of the departed leader until the next takeover', () => {
     const free = withStood(released(held, T1, 'resigned'), 61_999);
     expect(notesOf(free)).toEqual({ note: 'kept', 'leasehold.dev/stood': '61' });
     expect(lastStood(free)).toBe(61_000);
     expect(lastStood(released(held, T1, 'resigned'))).toBeUndefined();
     expect(notesOf(takenOver(free, 'c', 15, T1))).toEqual({ note: 'kept' });
-    // Written by somebody else, or left in a Lease that is held.
+    // The annotation is ignored if it is malformed or if the Lease has a holder.
     const annotated = (stood: string): Lease => ({
       metadata: { name: 'x', annotations: { 'leasehold.dev/stood': stood } },
     });
@@ -75,7 +75,7 @@ describe('an election Lease, field for field as client-go writes it', () => {
     expect(lastStood({ ...free, spec: { holderIdentity: 'x' } })).toBeUndefined();
   });
 
-  it('states how long its holder may go unseen, at least a second', () => {
+  it('has a duration of at least one second, and a default if it has none', () => {
     const stated = (leaseDurationSeconds?: number | null): number =>
       statedDuration(
         { metadata: { name: 'x' }, spec: { leaseDurationSeconds: leaseDurationSeconds ?? null } },
@@ -84,7 +84,7 @@ describe('an election Lease, field for field as client-go writes it', () => {
     expect([stated(7), stated(null), stated(0), stated(-5)]).toEqual([7_000, 15_000, 1_000, 1_000]);
   });
 
-  it('is left to the candidate that was named, or to those that are younger than the last leader', () => {
+  it('is left first to the transfer target, or to candidates much younger than the last leader', () => {
     const free = released(held, T1, 'resigned');
     const wait = (lease: Lease, stood: number): number =>
       standsBackFor(lease, { identity: 'pod-1_ab12', stood, retryPeriod: 2_000 });
@@ -95,7 +95,7 @@ describe('an election Lease, field for field as client-go writes it', () => {
     expect(wait(withStood(released(held, T1, 'resigned', 'pod-2'), 60_000), 1)).toBe(2_000);
   });
 
-  it('is transferred to an identity or to a pod', () => {
+  it('can be transferred to a full identity or to a Pod name', () => {
     expect(isCandidate('pod-1_ab12', 'pod-1')).toBe(true);
     expect(isCandidate('pod-1_ab12', 'pod-1_ab12')).toBe(true);
     expect(isCandidate('pod-12_ab12', 'pod-1')).toBe(false);
@@ -103,10 +103,10 @@ describe('an election Lease, field for field as client-go writes it', () => {
   });
 });
 
-describe('what a leader tells of itself', () => {
+describe('the annotations that a leader publishes', () => {
   const told = withPublished(held, { value: 'v', priority: -3 });
 
-  it('has no priority if that is none', () => {
+  it('yield no priority if it is malformed', () => {
     for (const priority of ['', 'high', '1.5', '1e3', ' 1', '99999999']) {
       const annotations = { ...told.metadata.annotations, 'leasehold.dev/priority': priority };
       expect(publishedIn({ ...told, metadata: { ...told.metadata, annotations } })).toEqual({
@@ -118,7 +118,7 @@ describe('what a leader tells of itself', () => {
 });
 
 describe('the entry of a candidate', () => {
-  it('that tells none is of something else', () => {
+  it('is ignored if it lacks a valid identity and priority', () => {
     for (const more of [
       'x=1',
       'candidate=a',
@@ -131,7 +131,7 @@ describe('the entry of a candidate', () => {
     }
   });
 
-  it('of the best comes first', () => {
+  it('is sorted by descending priority, then by identity', () => {
     const names = ['b 1', 'a 1', 'c 5', 'd -5'].map((text) => {
       const [identity = '', priority] = text.split(' ');
       return { identity, priority: Number(priority) };
@@ -142,19 +142,19 @@ describe('the entry of a candidate', () => {
 
 const T2 = '2026-01-01T00:00:09.000000Z';
 
-/** What candidates of other libraries write: they keep annotations. */
+/** Simulates a write by another election library, which keeps the annotations. */
 function byOthers(lease: Lease, spec: Lease['spec']): Lease {
   return { ...lease, spec: { ...lease.spec, ...spec } };
 }
 
 describe('the last term', () => {
-  it('ended with the last renewal if the leader fell silent', () => {
+  it('ends at the last renewal if the leader stopped renewing', () => {
     const ended = Date.parse(T1);
     const silent = { leader: 'a', since: Date.parse(T0), ended, reason: 'silent' };
     expect(lastTerm(takenOver(byOthers(held, { renewTime: T1 }), 'b', 15, T2))).toEqual(silent);
   });
 
-  it('is not known after a term of another library', () => {
+  it('is unknown after a leader of another library has released the Lease', () => {
     const free = released(held, T2, 'resigned');
     const led = byOthers(free, { holderIdentity: 'go', leaseTransitions: 5 });
     expect(lastTerm(led)?.leader).toBe('a');
@@ -164,7 +164,7 @@ describe('the last term', () => {
     expect(lastTerm(takenOver(led, 'b', 15, T2))?.leader).toBe('go');
   });
 
-  it('is not known if somebody else has written the annotation, or a newer version', () => {
+  it('is unknown if the annotation is malformed, stale or of a newer version', () => {
     const note = { v: 1, term: 3, leader: 'a', since: T0, ended: T1, reason: 'stopped' };
     const read = (text: string) =>
       lastTerm({ ...held, metadata: { name: 'x', annotations: { [LAST_TERM_ANNOTATION]: text } } });

@@ -3,7 +3,7 @@ import type { LeaseholdEvent } from '../../../src/index.ts';
 import { ApiServer, connectToServer } from '../../../src/testing/index.ts';
 import { processWarnings } from './told.ts';
 
-/** The process warnings until a job of this client has failed twice. */
+/** Collects the process warnings until a job of this client has failed twice. */
 async function warningsOfFailures(hears: boolean): Promise<string[]> {
   const warnings = processWarnings();
   await using server = await ApiServer.start();
@@ -22,12 +22,12 @@ async function warningsOfFailures(hears: boolean): Promise<string[]> {
   return warnings;
 }
 
-it('is told by a process warning if nobody listens', async () => {
+it('a failed job emits a process warning if there is no onEvent handler', async () => {
   const warnings = await warningsOfFailures(false);
   expect(warnings).toHaveLength(2);
   expect(warnings[0]).toMatch(/^leasehold: the run of report for .* ended: failed: no paper/);
 });
 
-it('is left to those who listen', async () => {
+it('a failed job emits no process warning if there is an onEvent handler', async () => {
   expect(await warningsOfFailures(true)).toEqual([]);
 });

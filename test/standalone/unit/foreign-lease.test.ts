@@ -14,8 +14,8 @@ function refusal(metadata: Partial<Lease['metadata']>, spec?: Lease['spec']): st
   throw new Error('it was taken for a lock');
 }
 
-describe('a Lease that is no lock', () => {
-  it('is left to who uses it, with a command that only looks', () => {
+describe('a Lease that is not a lock', () => {
+  it('is rejected with an error that names its user and suggests a read-only command', () => {
     const labels = { 'leasehold.dev/role': 'state' };
     const annotations = { 'schedule.leasehold.dev/plan': '{}' };
     expect(refusal({ labels, annotations })).toBe(
@@ -26,8 +26,8 @@ describe('a Lease that is no lock', () => {
     expect(refusal({}, { strategy: 'OldestEmulationVersion' })).toContain('of Kubernetes uses it');
   });
 
-  it('is deleted on the advice of no text in the whole program', () => {
-    // What a Lease says may be needed by a program that lives: which tick has run, who holds a lock.
+  it('is never the subject of a message that advises deleting it', () => {
+    // A running program may depend on the content of the Lease, such as the last tick or the holder of a lock.
     const advice = /(?:or|and|then) delete (?:it|(?:that|the) lease)\b/i;
     const source = join(import.meta.dirname, '../../../src');
     const files = readdirSync(source, { recursive: true, encoding: 'utf8' });

@@ -4,7 +4,7 @@ import type { LastRun, RunEntry, RunOutcome } from '../../../src/protocol/schedu
 import { PLAN, lastRun } from './leases.ts';
 
 const MINUTE = 60_000;
-/** Times are minutes after this one. */
+/** All times in these tests are minutes after this moment. */
 const START = Date.UTC(2026, 10, 21, 9);
 
 type Job = Parameters<typeof comingTroubles>[0];
@@ -14,7 +14,7 @@ const at = (minutes: number): number => START + minutes * MINUTE;
 const ended = (tick: number, outcome: RunOutcome, more: Partial<LastRun> = {}): LastRun =>
   lastRun(at(tick), { outcome, ...more });
 
-/** What is wrong with the job after so many minutes, and since which one. */
+/** The problems of the job after `minutes`, each with the minute in which it began. */
 function troubles(minutes: number, job: Partial<Job>): [kind: string, since: number][] {
   const known = { plan: PLAN, run: undefined, last: undefined, earlier: [], pausing: undefined };
   return comingTroubles({ ...known, createdAt: at(1), ...job })
@@ -22,7 +22,7 @@ function troubles(minutes: number, job: Partial<Job>): [kind: string, since: num
     .map(({ kind, since }) => [kind, (since - START) / MINUTE]);
 }
 
-it('a job is late a minute after the first tick that nobody has begun', () => {
+it('a job is late one minute after the first tick that no process has started', () => {
   const last = ended(0, 'done');
   expect(troubles(11, { last })).toEqual([]);
   expect(troubles(35, { last })).toEqual([['late', 10]]);
@@ -39,13 +39,13 @@ it('a job is late a minute after the first tick that nobody has begun', () => {
   expect(troubles(35, { run })).toEqual([['late', 20]]);
 });
 
-it('a job that was never run is late from its first tick on', () => {
+it('a job that has never run is late from its first tick', () => {
   expect(troubles(11, {})).toEqual([]);
   expect(troubles(12, {})).toEqual([['late', 10]]);
   expect(troubles(12, { createdAt: undefined })).toEqual([]);
 });
 
-it('a paused job has skipped its ticks since the pause, also if it was never run', () => {
+it('a paused job is reported as paused from its first skipped tick, even if it has never run', () => {
   const pausing = { since: at(15), until: undefined };
   for (const last of [undefined, ended(0, 'failed')]) {
     expect(troubles(20, { last, pausing })).toEqual([]);
@@ -68,7 +68,7 @@ it.each<[RunOutcome, boolean]>([
   expect(found).toEqual(isFailing ? [['failing', 11]] : []);
 });
 
-it('a job is not failing while its tick may be tried again, unless the tick before has failed, too', () => {
+it('a job is not failing while its tick has retries left, unless the previous tick also failed', () => {
   const plan = { ...PLAN, retries: 2 };
   const tries = [2, 1].map((tryNumber) => ended(10, 'failed', { tryNumber, retries: 2 }));
   const [last, first] = tries as [LastRun, LastRun];
@@ -76,14 +76,14 @@ it('a job is not failing while its tick may be tried again, unless the tick befo
   expect(troubles(12, { plan, last, earlier: [first, ended(0, 'lost')] })).toEqual([
     ['failing', 1],
   ]);
-  // Nobody has tried again in time.
+  // No process has retried in time.
   const [[kind] = []] = troubles(18, { plan, last, earlier: [first] });
   expect(kind).toBe('failing');
   const third = { ...last, tryNumber: 3 };
   expect(troubles(12, { plan, last: third, earlier: tries })).toEqual([['failing', 11]]);
 });
 
-it('a plan that cannot be read makes no trouble', () => {
+it('a job with an unparsable schedule reports no problem', () => {
   const plan = { ...PLAN, every: undefined, cron: 'garbled' };
   expect(troubles(35, { plan, last: ended(0, 'done') })).toEqual([]);
 });

@@ -7,10 +7,10 @@ import { Snapshot } from '../../../src/inspect/snapshot.ts';
 import type { LastRun, Plan } from '../../../src/protocol/schedule.ts';
 import type { View } from '../../../src/inspect/views.ts';
 
-/** When somebody looks at these Leases. */
+/** The current time in tests that use these Leases. */
 export const AT = Date.parse('2026-11-21T09:30:13Z');
 
-/** So many seconds before that. */
+/** The timestamp `seconds` before {@link AT}. */
 export function ago(seconds: number): string {
   return microTime(AT - seconds * 1_000);
 }
@@ -36,7 +36,7 @@ export function session(
   );
 }
 
-/** What a session writes into the Lease of a lock. */
+/** The text of a session's entry in a lock. */
 export function entry(of: string, words: Readonly<Record<string, string | number>> = {}): string {
   const all = { v: 1, session: of, uid: `uid-${of}`, ttl: 15, mode: 'exclusive', ...words };
   return Object.entries(all)
@@ -44,14 +44,14 @@ export function entry(of: string, words: Readonly<Record<string, string | number
     .join(' ');
 }
 
-/** An entry that says this besides; undefined where nothing can be read of it. */
+/** Parses an entry with these extra fields. Returns undefined if it is malformed. */
 export function entryWith(more: string): Entry | undefined {
   const since = '2026-11-21T09:30:05.000000Z';
   const fields = { session: 's', sessionUid: 'u', ttl: 15, mode: 'shared', since } as const;
   return parseEntry('1f9a3c21-17', formatEntry({ ...fields, more }));
 }
 
-/** @param entries - by the rest of their annotations, such as `holder/0a-1` */
+/** @param entries - by abbreviated annotation key, such as `holder/0a-1` */
 export function lock(
   name: string,
   entries: Readonly<Record<string, string>> = {},
@@ -66,7 +66,7 @@ export function lock(
   return lease(name, { labels: { 'leasehold.dev/role': 'lock' }, annotations }, spec);
 }
 
-/** Of a job that runs every ten minutes. */
+/** The plan of a job that runs every ten minutes. */
 export const PLAN: Plan = {
   every: 600_000,
   cron: undefined,
@@ -78,7 +78,7 @@ export const PLAN: Plan = {
   backoff: 0,
 };
 
-/** A run that has taken a minute. */
+/** A run that took one minute. */
 export function lastRun(tick: number, more: Partial<LastRun> = {}): LastRun {
   return {
     tick,
@@ -105,13 +105,13 @@ export function views(...leases: readonly Lease[]): View[] {
   return [...snapshot.views(snapshot.facts)];
 }
 
-/** As `leasehold ls` shows those of one kind. */
+/** The output of `leasehold ls` for one kind. */
 export function listed(snapshot: Snapshot, kind: Facts['kind'], wide = false): string[] {
   const facts = snapshot.facts.filter((one) => one.kind === kind);
   return [...listing(snapshot, facts, { namespaces: false, wide })];
 }
 
-/** As `leasehold describe` shows it. */
+/** The output of `leasehold describe`. */
 export function described(view: View, restarted: readonly string[] = []): string[] {
   const known = { nodes: new Map<string, string>(), events: [], at: AT };
   return [...description(view, { ...known, restarted: new Set(restarted) })];

@@ -16,8 +16,8 @@ const RUN: Run = {
   ],
 };
 
-describe('the picture of a run', () => {
-  it('gives a frozen worker the lock until another one has it', () => {
+describe('the SVG animation of a demo run', () => {
+  it('shows a frozen worker as the holder until another worker acquires the lock', () => {
     expect(lifeOf(RUN, 'B')).toEqual({
       end: 9_403,
       isKilled: false,
@@ -27,7 +27,7 @@ describe('the picture of a run', () => {
     });
   });
 
-  it('has a caption for each turn of events', () => {
+  it('has a caption for each phase', () => {
     expect(captionsOf(RUN)).toEqual([
       { from: 0, text: 'Worker A has the lock. B and C wait.' },
       { from: 3_000, text: 'A is killed. B has the lock at once.' },
@@ -36,7 +36,7 @@ describe('the picture of a run', () => {
     ]);
   });
 
-  it('says that the next worker has the lock at once only if that is true', () => {
+  it('states the takeover delay if the takeover was not immediate', () => {
     const events = RUN.events.map((event) =>
       event.at === 3_024 ? { ...event, at: 5_000 } : event,
     );
@@ -55,12 +55,12 @@ describe('the picture of a run', () => {
     expect(b?.to).toBeLessThanOrEqual(c?.from ?? 0);
   });
 
-  it('ends with all captions hidden but the last', () => {
+  it('ends with only the last caption visible', () => {
     const shown = [...draw(RUN).matchAll(/<text class="caption [^>]*>/g)];
     expect(shown.map(([tag]) => tag.includes('opacity="0"'))).toEqual([true, true, true, false]);
   });
 
-  it('is small and needs nothing but itself', () => {
+  it('is small and self-contained', () => {
     const svg = draw(RUN);
     expect(svg.length).toBeLessThan(30_000);
     expect(svg.match(/https?:[^"]*/g)).toEqual(['http://www.w3.org/2000/svg']);

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { readPage } from '../../../harness/docs/tables.ts';
 import { Program } from '../../../harness/process/program.ts';
 
-it('a benchmark says first what to install', async () => {
+it('a benchmark with missing programs fails early and prints how to install them', async () => {
   const bench = Program.spawn(process.execPath, ['bench/run.ts', 'server'], { PATH: '' });
   const { code, output, errors } = await bench.finished;
   expect({ code, output }).toEqual({ code: 1, output: '' });

@@ -5,17 +5,20 @@ import { entry, lease, lock } from './leases.ts';
 import { failure } from './told.ts';
 
 describe('an entry', () => {
-  it.each(['', 'yesterday', '2026-13-45'])('with since=%s is read, without a time', (since) => {
-    const text = `v=1 session=s uid=u ttl=2 mode=exclusive since=${since}`;
-    expect(parseEntry('a-1', text)).toMatchObject({ session: 's', since: undefined, text });
-  });
+  it.each(['', 'yesterday', '2026-13-45'])(
+    'with the invalid since=%s is parsed without a timestamp',
+    (since) => {
+      const text = `v=1 session=s uid=u ttl=2 mode=exclusive since=${since}`;
+      expect(parseEntry('a-1', text)).toMatchObject({ session: 's', since: undefined, text });
+    },
+  );
 
   const good = 'v=1 session=s uid=u ttl=15 mode=exclusive';
   it.each([
     ['an empty text', ''],
     ['no version', 'session=s uid=u ttl=15 mode=exclusive'],
     ['version 0', good.replace('v=1', 'v=0')],
-    ['a version that is no number', good.replace('v=1', 'v=one')],
+    ['a non-numeric version', good.replace('v=1', 'v=one')],
     ['no session', good.replace('session=s ', '')],
     ['an empty session', good.replace('session=s', 'session=')],
     ['no uid', good.replace('uid=u ', '')],
@@ -24,12 +27,12 @@ describe('an entry', () => {
     ['a negative ttl', good.replace('ttl=15', 'ttl=-1')],
     ['an absurd ttl', good.replace('ttl=15', 'ttl=99999999999')],
     ['no mode', good.replace(' mode=exclusive', '')],
-    ['a key twice', `${good} uid=other`],
-    ['seen that is no number', `${good} seen=x`],
-    ['a fence that is no number', `${good} fence=`],
+    ['a duplicate key', `${good} uid=other`],
+    ['a non-numeric seen', `${good} seen=x`],
+    ['a non-numeric fence', `${good} fence=`],
     ['two spaces', good.replace(' ', '  ')],
     ['JSON', '{"v":1}'],
-  ])('with %s cannot be read', (_, text) => {
+  ])('with %s cannot be parsed', (_, text) => {
     expect(parseEntry('0a-1', text)).toBeUndefined();
   });
 
@@ -38,7 +41,7 @@ describe('an entry', () => {
     expect(parseEntry(attemptId('0a', 1), good)).toBeDefined();
   });
 
-  it('of a newer version needs nothing but that version', () => {
+  it('of a newer version is parsed even without the other required fields', () => {
     expect(parseEntry('0a-1', 'v=2 permits=3')).toMatchObject({ version: 2 });
   });
 });
@@ -46,7 +49,7 @@ describe('an entry', () => {
 const SESSION = { 'leasehold.dev/role': 'session' };
 const seen = (version: number): string => entry('s', { seen: version });
 
-describe('a record', () => {
+describe('parseRecord', () => {
   it.each([
     ['a Lease without role and entries', lease('x', {}, { holderIdentity: 'me' })],
     ['a session', lease('x', { labels: SESSION })],
@@ -55,12 +58,12 @@ describe('a record', () => {
       lease('x', { labels: SESSION, annotations: { 'holder.leasehold.dev/0a-1': seen(1) } }),
     ],
     ['a lock with a strategy', lock('x', {}, { strategy: 'Oldest' })],
-    ['a Lease without anything', { metadata: { name: 'x' } }],
-  ])('is not %s', (_, foreign) => {
+    ['an empty Lease', { metadata: { name: 'x' } }],
+  ])('rejects %s as foreign', (_, foreign) => {
     expect(() => parseRecord(foreign)).toThrow(failure('FOREIGN_LEASE'));
   });
 
-  it('is one that lost its label, and one without entries', () => {
+  it('accepts a lock that has lost its label, and a lock without entries', () => {
     const unlabelled = lease('x', { annotations: { 'queue.leasehold.dev/0a-1': seen(1) } });
     expect(parseRecord(unlabelled).queue).toHaveLength(1);
     expect(parseRecord(lease('x', { labels: { 'leasehold.dev/role': 'lock' } }))).toMatchObject({
@@ -69,7 +72,7 @@ describe('a record', () => {
     });
   });
 
-  it('queues by what was seen first, as numbers, then by id', () => {
+  it('orders the queue numerically by `seen`, then by id', () => {
     const record = parseRecord(
       lock('x', {
         'queue/0a-1': seen(10),

@@ -40,7 +40,7 @@ function request(body: KubeObject): KubeRequest {
   return { method: 'PUT', path: `${LEASES}/first-1`, body };
 }
 
-it('stores what the whole server would store', () => {
+it('the renewal fast path stores the same Lease as the full server', () => {
   const [short, long] = [withSession(), withSession()];
   const answers = new DirectAnswers(short.handler, short.token);
   for (const second of [45, 50, 55]) {
@@ -54,20 +54,23 @@ it('stores what the whole server would store', () => {
   }
 });
 
-it('answers ordinary renewals itself', () => {
+it('the renewal fast path handles ordinary renewals', () => {
   const served = withSession();
   expect(renew(served.handler.store, request(renewal(stored(served))), 0)).toBe(stored(served));
 });
 
 it.each<[string, (session: KubeObject) => KubeRequest]>([
-  ['an old version', (session) => request(renewal(session, { resourceVersion: '1' }))],
-  ['another object', (session) => request(renewal(session, { uid: 'other' }))],
-  ['an annotation', (session) => request(renewal(session, { annotations: { a: 'b' } }))],
-  ['a label less', (session) => request(renewal(session, { labels: {} }))],
-  ['no new time', (session) => request(renewal(session, {}, 40))],
-  ['another writer', (s) => ({ ...request(renewal(s)), query: { fieldManager: 'leasehold-ask' } })],
+  ['a stale resourceVersion', (session) => request(renewal(session, { resourceVersion: '1' }))],
+  ['another uid', (session) => request(renewal(session, { uid: 'other' }))],
+  ['a new annotation', (session) => request(renewal(session, { annotations: { a: 'b' } }))],
+  ['a removed label', (session) => request(renewal(session, { labels: {} }))],
+  ['an unchanged renewTime', (session) => request(renewal(session, {}, 40))],
+  [
+    'another field manager',
+    (s) => ({ ...request(renewal(s)), query: { fieldManager: 'leasehold-ask' } }),
+  ],
   ['another method', (session) => ({ ...request(renewal(session)), method: 'PATCH' })],
-])('leaves %s to the whole server', (_, make) => {
+])('the renewal fast path leaves a request with %s to the full server', (_, make) => {
   const served = withSession();
   const session = stored(served);
   expect(renew(served.handler.store, make(session), 0)).toBeUndefined();

@@ -11,7 +11,7 @@ const after = (last: LastRun): Lease =>
   withEnd(parseSchedule(newSchedule(leaseName('job'), 'ns', PLAN, 0)), last, 0);
 
 describe('the last run of a schedule', () => {
-  it('is not read where its times have no offset, as processes would disagree about them', () => {
+  it('is rejected if its timestamps have no UTC offset, because processes would interpret them differently', () => {
     const lease = after(LAST);
     const { annotations = {} } = lease.metadata;
     const key = 'schedule.leasehold.dev/last';
@@ -29,7 +29,7 @@ describe('the pause of a schedule', () => {
     return parseSchedule(lease);
   };
 
-  it('has the names of its fields in common with processes that know no reason', () => {
+  it('has a stored format that is compatible with versions that write no reason', () => {
     const pausing = { since, until: undefined, by: 'mia', reason: 'migration 42' };
     const lease = withPausing(parseSchedule(after(LAST)), pausing);
     const text = lease.metadata.annotations?.[KEY] ?? '';
@@ -42,7 +42,7 @@ describe('the pause of a schedule', () => {
     expect(isPaused(old)).toBe(true);
   });
 
-  it('is over at its end, whatever is written as the reason', () => {
+  it('ends at `until`, even if its reason is malformed', () => {
     const record = paused('{"v":1,"until":"2026-11-21T10:00:00.000Z","by":"","reason":42}');
     expect(record.pausing).toMatchObject({ until: since, by: undefined, reason: undefined });
     expect(isPaused(record)).toBe(false);

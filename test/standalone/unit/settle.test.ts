@@ -8,7 +8,7 @@ import { lock } from './leases.ts';
 
 const ids = (entries: readonly Entry[]): string[] => entries.map(({ id }) => id);
 
-/** What is stored after one settlement; undefined when the Lease was deleted. */
+/** Returns the record after one settlement, or undefined if the Lease is deleted. */
 function settled(
   record: LockRecord,
   isDead: (entry: Entry) => boolean,
@@ -20,9 +20,9 @@ function settled(
   return parseRecord(settledLease(record, settlement, '2026-01-01T00:00:00.000000Z'));
 }
 
-/** What several settlers do to one lock is judged by the simulator, at each write. */
+/** Concurrent settlements of one lock are checked by the simulator, at each write. */
 describe('settle', () => {
-  it('never grants in a record that holds several already, or one that nobody can read', () => {
+  it('never grants or deletes a lock while a live or unreadable holder remains', () => {
     fc.assert(
       fc.property(lockLeases(3), deadSessions, (lease, isDead) => {
         const record = parseRecord(lease);
@@ -66,14 +66,14 @@ describe('settle, by example', () => {
   const b = 'v=1 session=b-0b uid=ub ttl=15 mode=exclusive seen=50';
   const alive = (): boolean => false;
 
-  it('leaves the fence of a holder as it is', () => {
+  it('keeps the existing fence of a holder', () => {
     const record = recordOf({ 'holder/0a-1': `${a} fence=7`, 'queue/0b-1': b });
     const settlement = settle(record, ({ id }) => id === '0b-1');
     expect(settlement).toMatchObject({ annotations: { 'queue.leasehold.dev/0b-1': null } });
     expect(settlement).not.toHaveProperty(['annotations', 'holder.leasehold.dev/0a-1']);
   });
 
-  it('stamps the fence of a creator when it rewrites the record', () => {
+  it("records the fence of the lock's creator when it rewrites the record", () => {
     const record = recordOf({ 'holder/0a-1': a, 'queue/0b-1': b });
     const settlement = settle(record, (entry) => entry.id === '0b-1');
     expect(settlement).toMatchObject({
@@ -81,7 +81,7 @@ describe('settle, by example', () => {
     });
   });
 
-  it('drops a join that landed after its grant', () => {
+  it('drops a queue entry that was written after its attempt had been granted', () => {
     const record = recordOf({ 'holder/0b-1': b, 'queue/0b-1': b });
     expect(settle(record, alive)).toMatchObject({
       annotations: { 'queue.leasehold.dev/0b-1': null },
@@ -90,7 +90,7 @@ describe('settle, by example', () => {
     expect(settle(record, alive, '0b-1')).toEqual({ action: 'delete' });
   });
 
-  it('names the first holder and counts the rest', () => {
+  it('sets holderIdentity to the first holder and the number of other holders', () => {
     const record = recordOf({ 'holder/0a-1': a, 'holder/0b-1': b });
     expect(holderIdentityOf(record.holders)).toBe('a-0a +1');
     expect(holderIdentityOf(record.holders.slice(0, 1))).toBe('a-0a');

@@ -15,14 +15,14 @@ const members = fc.uniqueArray(
 );
 const shards = fc.integer({ min: 1, max: 400 });
 
-/** How many shards each has. */
+/** The number of shards of each member. */
 function loadsOf(owners: readonly string[]): Map<string, number> {
   const loads = new Map<string, number>();
   for (const owner of owners) loads.set(owner, (loads.get(owner) ?? 0) + 1);
   return loads;
 }
 
-/** How many shards went to others, though those who had them stayed and the newcomer has them not. */
+/** The number of shards that moved between members that were present both before and after. */
 function movedAmong(
   staying: readonly string[],
   before: readonly string[],
@@ -35,7 +35,7 @@ function movedAmong(
 }
 
 describe('the assignment of shards', () => {
-  it('gives each shard to one of the members, whatever order they are named in', () => {
+  it('gives each shard to a member, regardless of the order of the members', () => {
     fc.assert(
       fc.property(members, shards, fc.nat(), (ids, count, seed) => {
         const owners = assign(ids, count);
@@ -47,28 +47,28 @@ describe('the assignment of shards', () => {
     );
   });
 
-  it('gives nobody more than 1.2 times the mean, or than one more than the mean', () => {
+  it('gives no member more than 1.2 times the mean, or the mean rounded up', () => {
     fc.assert(
       fc.property(members, shards, (ids, count) => {
         const most = Math.max(...loadsOf(assign(ids, count)).values());
         expect(most).toBeLessThanOrEqual(mostPerMember(ids.length, count));
-        // In whole numbers, as 1.2 times the mean is not exact.
+        // Compare integers, because 1.2 times the mean is not exact in floating point.
         const isWithin = 5 * most * ids.length <= 6 * count;
         expect(isWithin || most === Math.ceil(count / ids.length)).toBe(true);
       }),
     );
   });
 
-  it('gives nothing where nobody is', () => {
+  it('is empty if there are no members', () => {
     expect(assign([], 3)).toEqual([]);
   });
 
-  it('is the same in every version, as members of several run side by side', () => {
+  it('is the same in every version, because members of different versions run side by side', () => {
     const owners = assign(['1f9a3c21-1', 'c01dbe77-4', '0000ffff-2'], 12);
     expect(owners.map((id) => id.slice(0, 1)).join('')).toBe('00ccc111010c');
   });
 
-  it('moves the shards of whoever leaves, and hardly any other', () => {
+  it('moves the shards of a leaving member, and almost no others', () => {
     let others = 0;
     let most = 0;
     for (let round = 0; round < 40; round += 1) {
@@ -79,12 +79,12 @@ describe('the assignment of shards', () => {
       others += moved;
       most = Math.max(most, moved);
     }
-    // Of 1,000 shards on 20 members; in four of five departures it is none at all.
+    // With 1,000 shards on 20 members, four of five departures move no other shard.
     expect(others / 40).toBeLessThan(1);
     expect(most).toBeLessThanOrEqual(5);
   });
 
-  it('moves to whoever joins its share, and hardly any among the others', () => {
+  it('gives a joining member its share, and moves almost no shards between the others', () => {
     for (let round = 0; round < 20; round += 1) {
       const ids = membersOf(21, 1 + round * 21);
       const before = assign(ids.slice(1), 1_000);

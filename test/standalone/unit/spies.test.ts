@@ -28,7 +28,7 @@ it.each<[string, (lock: Lock) => { calls: () => number; restore: () => void }]>(
   expect(await lock.run(() => 'ran')).toBe('ran');
 });
 
-it('a mocked method is called in the place of the real one, and can be asked for its calls', async () => {
+it('a mocked method of a lock replaces the real one and records its calls', async () => {
   await using cluster = new TestCluster();
   const lock = cluster.process('first').leasehold.lock('a');
   vi.spyOn(lock, 'acquire').mockRejectedValue(new Error('taken'));

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
 
-/** The check on that day. */
+/** Runs the check as if today were `day`. */
 function check(day: string, ci: string): { status: number | null; stderr: string } {
   return spawnSync(process.execPath, ['scripts/check-support.ts', day], {
     encoding: 'utf8',
@@ -9,12 +9,12 @@ function check(day: string, ci: string): { status: number | null; stderr: string
   });
 }
 
-describe('the check of what is supported', () => {
-  it('passes as long as nothing ends within three months', () => {
+describe('the end-of-life check of Node and Debian', () => {
+  it('passes if no support period ends within three months', () => {
     expect(check('2026-12-20', 'true')).toMatchObject({ status: 0, stderr: '' });
   });
 
-  it('fails under CI when something ends, and says what, when and where', () => {
+  it('fails in CI if a support period ends, and names the version, the date and the files', () => {
     const { status, stderr } = check('2099-01-01', 'true');
     expect(status).toBe(1);
     expect(stderr).toMatch(
@@ -22,7 +22,7 @@ describe('the check of what is supported', () => {
     );
   });
 
-  it('only warns elsewhere, so that an old release can be checked', () => {
+  it('only warns outside CI, so that an old release can still be checked', () => {
     const { status, stderr } = check('2099-01-01', '');
     expect(status).toBe(0);
     expect(stderr).toMatch(/^Debian \d+ /m);

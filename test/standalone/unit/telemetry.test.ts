@@ -27,7 +27,7 @@ it('logTo writes one structured line per event, with the fence as text', () => {
 });
 
 describe('fanOut', () => {
-  it('tells every observer, and reports a failing one once', () => {
+  it('notifies every observer, and reports a failing one once', () => {
     const seen: string[] = [];
     const failures: unknown[] = [];
     const observe = fanOut(
@@ -45,7 +45,7 @@ describe('fanOut', () => {
     expect(failures).toHaveLength(1);
   });
 
-  it('reports one that is asynchronous and rejects, once', async () => {
+  it('reports an async observer that rejects only once', async () => {
     const failures: unknown[] = [];
     const observe = fanOut([() => Promise.reject(new Error('no database'))], (error) =>
       failures.push(error),
@@ -56,7 +56,7 @@ describe('fanOut', () => {
     expect(failures).toEqual([new Error('no database')]);
   });
 
-  it('goes on where nobody can be told of the failure, as it is the logger that fails', () => {
+  it('continues even if the error handler throws', () => {
     const fail = (): never => {
       throw new Error('the log is full');
     };

@@ -5,7 +5,7 @@ import { processWarnings } from './told.ts';
 afterEach(() => void vi.useRealTimers());
 
 describe('a test cluster', () => {
-  it('goes on where a test has replaced the timers of Node', async () => {
+  it('works with fake timers', async () => {
     vi.useFakeTimers();
     await using cluster = new TestCluster();
     const [first, second] = [cluster.process('first'), cluster.process('second')];
@@ -14,7 +14,7 @@ describe('a test cluster', () => {
     await cluster.settled(second.leasehold.lock('invoices').acquire());
   });
 
-  it('hands a lock over at once where a test has replaced the queue of microtasks, too', async () => {
+  it('hands a lock over immediately even if queueMicrotask is faked', async () => {
     vi.useFakeTimers({ toFake: ['queueMicrotask', 'setTimeout', 'setImmediate'] });
     await using cluster = new TestCluster();
     const [first, second] = [cluster.process('first'), cluster.process('second')];
@@ -26,7 +26,7 @@ describe('a test cluster', () => {
     expect(second.events.map(({ type }) => type)).toContain('acquired');
   });
 
-  it('lets nothing fail that is observed by what throws', async () => {
+  it('only warns if an onEvent handler throws', async () => {
     const warnings = processWarnings();
     await using cluster = new TestCluster();
     const { leasehold } = cluster.process('first', {
@@ -38,7 +38,7 @@ describe('a test cluster', () => {
     expect(warnings).toHaveLength(1);
   });
 
-  it('names all who hold together, in the order in which they came', async () => {
+  it('lists all shared holders in the order of acquisition', async () => {
     await using cluster = new TestCluster();
     for (const name of ['first', 'second', 'third']) {
       await cluster.process(name).leasehold.readWriteLock('config').read.acquire();
@@ -51,7 +51,7 @@ describe('a test cluster', () => {
     await Promise.allSettled([writer.leasehold.close(), writing]);
   });
 
-  it('takes a lock from a process that loses the API server, which notices by itself', async () => {
+  it('hands over the lock of a disconnected process, which detects the loss itself', async () => {
     await using cluster = new TestCluster();
     const first = cluster.process('first');
     const second = cluster.process('second');
@@ -70,7 +70,7 @@ describe('a test cluster', () => {
     expect(cluster.holders('other')).toEqual(['first']);
   });
 
-  it('keeps namespaces apart', async () => {
+  it('isolates namespaces', async () => {
     await using cluster = new TestCluster();
     const [first, second] = [
       cluster.process('first'),
@@ -85,7 +85,7 @@ describe('a test cluster', () => {
 });
 
 describe('a lock server in a test cluster', () => {
-  it('grants free locks without any advance, and tells who holds and who waits', async () => {
+  it('grants free locks without advancing time, and reports holders and waiters', async () => {
     await using cluster = new TestCluster();
     cluster.server('orders');
     const [first, second] = [cluster.process('first'), cluster.process('second')];
@@ -105,7 +105,7 @@ describe('a lock server in a test cluster', () => {
   });
 
   it.each(['crash', 'pause', 'disconnect'] as const)(
-    'loses no lock by a server that another one replaces after its %s',
+    'loses no lock when another server takes over after a %s',
     async (fault) => {
       await using cluster = new TestCluster();
       const servers = [cluster.server('orders'), cluster.server('orders')];

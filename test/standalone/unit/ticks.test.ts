@@ -6,7 +6,7 @@ const cron = (expression: string, timeZone = 'Europe/Berlin'): Ticks =>
 const every = (interval: number): Ticks =>
   ticksOf({ every: interval, cron: undefined, timeZone: undefined });
 
-/** All that are later than the first moment, up to the last. */
+/** All ticks after `from`, up to and including `to`. */
 function between(ticks: Ticks, from: string, to: string): string[] {
   const found: string[] = [];
   let next = ticks.next(Date.parse(from));
@@ -17,7 +17,7 @@ function between(ticks: Ticks, from: string, to: string): string[] {
   return found;
 }
 
-it('ticks at an interval are its multiples since 1970, whenever one looks', () => {
+it('the ticks of an interval are its multiples since the Unix epoch', () => {
   const hours = every(3_600_000);
   const at = Date.parse('2026-11-21T09:30:00Z');
   expect(hours.next(at)).toBe(Date.parse('2026-11-21T10:00:00Z'));
@@ -26,7 +26,7 @@ it('ticks at an interval are its multiples since 1970, whenever one looks', () =
 });
 
 describe('ticks of a cron expression', () => {
-  it('are in its time zone, and follow it through the year', () => {
+  it('follow daylight saving time in its time zone', () => {
     expect(between(cron('0 3 * * *'), '2026-03-27T12:00Z', '2026-03-30T12:00Z')).toEqual([
       '2026-03-28T02:00',
       '2026-03-29T01:00',
@@ -34,27 +34,27 @@ describe('ticks of a cron expression', () => {
     ]);
   });
 
-  it('come once on the day on which their time of day is left out, at the end of the gap', () => {
+  it('occur once, at the end of the gap, if daylight saving time skips their time of day', () => {
     expect(between(cron('30 2 * * *'), '2026-03-28T12:00Z', '2026-03-30T12:00Z')).toEqual([
       '2026-03-29T01:00',
       '2026-03-30T00:30',
     ]);
   });
 
-  it('come once on the day on which their time of day comes twice, and then the first time', () => {
+  it('occur only the first time if daylight saving time repeats their time of day', () => {
     expect(between(cron('30 2 * * *'), '2026-10-24T12:00Z', '2026-10-26T12:00Z')).toEqual([
       '2026-10-25T00:30',
       '2026-10-26T01:30',
     ]);
   });
 
-  it('go on at their interval through both', () => {
+  it('keep a half-hourly interval across both daylight saving changes', () => {
     const half = cron('*/30 * * * *');
     expect(between(half, '2026-10-25T00:00Z', '2026-10-25T02:00Z')).toHaveLength(4);
     expect(between(half, '2026-03-29T00:00Z', '2026-03-29T02:00Z')).toHaveLength(4);
   });
 
-  it('have seconds if there are six fields, names of days, and UTC by default', () => {
+  it('support seconds as a sixth field and names of weekdays, and default to UTC', () => {
     const plain = ticksOf({ every: undefined, cron: '15 0 9 * * MON', timeZone: undefined });
     expect(plain.next(Date.parse('2026-11-21T00:00:00Z'))).toBe(Date.parse('2026-11-23T09:00:15Z'));
   });

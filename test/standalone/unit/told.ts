@@ -1,7 +1,7 @@
 import { expect, onTestFinished, vi } from 'vitest';
 import { isLeaseholdError, type LeaseholdErrorCode } from '../../../src/util/errors.ts';
 
-/** Matches an error of leasehold with this code, whose message has this text or pattern. */
+/** Matches a LeaseholdError with this code, whose message contains this text or matches this pattern. */
 export function failure(code: LeaseholdErrorCode, text: string | RegExp = ''): Error {
   const fits = (error: unknown): boolean =>
     isLeaseholdError(error, code) &&
@@ -9,7 +9,7 @@ export function failure(code: LeaseholdErrorCode, text: string | RegExp = ''): E
   return expect.toSatisfy(fits, `${code}: ${String(text)}`) as Error;
 }
 
-/** The warnings of this process from now on, which are not printed until the test is over. */
+/** Captures process warnings instead of printing them, until the test ends. */
 export function processWarnings(): string[] {
   const warnings: string[] = [];
   const spy = vi.spyOn(process, 'emitWarning');

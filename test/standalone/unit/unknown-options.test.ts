@@ -16,7 +16,7 @@ beforeEach(() => {
 const ignored = (what: string, option: string, where: string): string =>
   `leasehold: ${what} has no option ${option}, and ignores it; it is an option of ${where}`;
 
-/** As a program without types gives it. */
+/** Bypasses the type check, like a JavaScript program. */
 const given = (options: object): never => options as never;
 
 it.each<[string, string, (client: Leasehold) => unknown, string]>([
@@ -58,7 +58,7 @@ it.each<[string, string, (client: Leasehold) => unknown, string]>([
     'run(), acquire(), tryAcquire() of a lock',
   ],
 ])(
-  '%s warns of the option %s once, and says where it belongs',
+  '%s warns once about the option %s, and names the function that accepts it',
   async (what, option, call, where) => {
     await call(leasehold);
     await call(leasehold);
@@ -66,13 +66,13 @@ it.each<[string, string, (client: Leasehold) => unknown, string]>([
   },
 );
 
-it('connect() warns of options that nothing has', async () => {
+it('connect() warns about an option that no function accepts', async () => {
   const options = { kubeconfig: '/nonexistent/kubeconfig', tries: 3, namespace: undefined };
   await expect(connect(given(options))).rejects.toMatchObject({ code: 'CONFIGURATION' });
   expect(warnings).toEqual(['leasehold: connect() has no option tries, and ignores it']);
 });
 
-it('nobody is warned of what is known', async () => {
+it('known options cause no warning', async () => {
   const { signal } = new AbortController();
   await leasehold.lock('a', { lockDelay: '1s' }).run(() => undefined, { signal, timeout: '1s' });
   await leasehold.counter('c').add(1, { signal, timeout: Infinity });

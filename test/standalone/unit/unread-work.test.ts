@@ -11,7 +11,7 @@ import { Redlock } from '../../../src/adapters/redlock/index.ts';
 import { TestCluster } from '../../../src/testing/index.ts';
 import { failure } from './told.ts';
 
-/** As programs without types write it. */
+/** Untyped work, as in a JavaScript program. */
 type Work = () => unknown;
 type Run = (client: Leasehold, work: Work) => Promise<unknown>;
 
@@ -19,8 +19,8 @@ const JOB = { every: '1h', atMost: '10m' } as const;
 
 const RUNS: Record<string, Run> = {
   'a lock': (client, work) => client.lock('a').run(work),
-  'a read': (client, work) => client.readWriteLock('a').read.run(work),
-  'a write': (client, work) => client.readWriteLock('a').write.run(work),
+  'a read lock': (client, work) => client.readWriteLock('a').read.run(work),
+  'a write lock': (client, work) => client.readWriteLock('a').write.run(work),
   'several locks': (client, work) => client.lockAll(['a', 'b']).run(work),
   'a semaphore': (client, work) => client.semaphore('permits', { permits: 1 }).run(work),
   'a lock of a lock server': (client, work) => client.server('orders').lock('a').run(work),
@@ -28,7 +28,7 @@ const RUNS: Record<string, Run> = {
     client.server('orders').semaphore('permits', { permits: 1 }).run(work),
   'an election': (client, work) => client.election('leader').run(work),
   'a tick of a job': (client, work) => client.once('report', JOB).tryRun(work),
-  'a lock of redlock': (client, work) =>
+  'a redlock lock': (client, work) =>
     new Redlock(client).using(['a'], 5_000, async () => Promise.resolve(work())),
 };
 
@@ -37,7 +37,7 @@ async function* rows(): AsyncGenerator<number> {
 }
 
 it.each(Object.entries(RUNS))(
-  'work of %s that returns a generator is refused, and everything is free again',
+  'work under %s that returns a generator is rejected, and everything is released',
   async (_, run) => {
     await using cluster = new TestCluster();
     cluster.server('orders');
@@ -53,7 +53,7 @@ it.each(Object.entries(RUNS))(
   },
 );
 
-it('work of jobs and shards that returns a generator has failed, and is told of', async () => {
+it('work of a job or shard that returns a generator is reported as failed', async () => {
   await using cluster = new TestCluster();
   const { leasehold, events } = cluster.process('first');
   const work: Work = rows;
@@ -76,7 +76,7 @@ const OWN = import.meta.filename;
 const endless = (): ReadableStream<string> =>
   new ReadableStream({ pull: (controller) => controller.enqueue('row') });
 
-describe('refuses, and closes,', () => {
+describe('run() rejects and closes a lazy result:', () => {
   it.each<[string, Work]>([
     ['a generator', function* () {}],
     ['an object that can only be iterated', () => ({ [Symbol.asyncIterator]: rows })],
@@ -95,13 +95,13 @@ describe('refuses, and closes,', () => {
       }),
     ],
     ['rows of a database', () => new DatabaseSync(':memory:').prepare('SELECT 1').iterate()],
-    ['a stream of the web', endless],
-    ['the body of an answer', () => new Response('rows').body],
+    ['a web stream', endless],
+    ['the body of a Response', () => new Response('rows').body],
   ])('%s', async (_, work) => {
     expect(await outcomeOf(work)).toMatchObject({ code: 'INVALID_ARGUMENT' });
   });
 
-  it('a generator that is half read', async () => {
+  it('a partly consumed generator', async () => {
     let isClosed = false;
     const generator = (function* () {
       try {
@@ -130,7 +130,7 @@ describe('refuses, and closes,', () => {
     );
   });
 
-  it('a stream that others are piped into, with them', async () => {
+  it('the end of a pipeline, together with its sources', async () => {
     const source = createReadStream(OWN);
     const work = (): Readable => source.pipe(createGzip()).pipe(new PassThrough());
     expect(await outcomeOf(work)).toMatchObject({ code: 'INVALID_ARGUMENT' });
@@ -139,7 +139,7 @@ describe('refuses, and closes,', () => {
   });
 });
 
-/** As `values.map(String)`, which the types of older versions of JavaScript lack. */
+/** Calls the iterator helper `values.map(String)`, which older TypeScript libs do not declare. */
 function mapped(values: Iterator<number>): unknown {
   return Reflect.apply(Reflect.get(values, 'map') as () => unknown, values, [String]);
 }
@@ -149,25 +149,25 @@ class Page {
   readonly [Symbol.asyncIterator] = rows;
 }
 
-describe('returns', () => {
+describe('run() returns unchanged', () => {
   it.each<[string, unknown]>([
     ['an array', [1]],
-    ['an iterator over memory', new Map([[1, 2]]).values()],
-    ['a helper that reads one', mapped([1].values())],
+    ['an in-memory iterator', new Map([[1, 2]]).values()],
+    ['an iterator helper over in-memory data', mapped([1].values())],
     ['a set', new Set([1])],
-    ['a page of rows that finds the next ones', new Page()],
-    ['an answer whose body is read later', new Response('rows')],
+    ['an async-iterable page of results', new Page()],
+    ['a Response with an unread body', new Response('rows')],
     ['a socket', new Socket()],
-    ['a stream to write to', new Transform()],
+    ['a writable stream', new Transform()],
     ['a hash', createHash('sha256').update('rows')],
-    ['generators with a name', { rows: rows() }],
+    ['an object that contains a generator', { rows: rows() }],
     ['a function', rows],
     ['null', null],
   ])('%s', async (_, value) => {
     expect(await outcomeOf(() => value)).toBe(value);
   });
 
-  it('what refuses to be looked at, as a checked configuration does', async () => {
+  it('an object that throws on access to unknown properties, such as a strict configuration', async () => {
     const strict = new Proxy(
       {},
       {
@@ -180,7 +180,7 @@ describe('returns', () => {
     expect((await outcomeOf(() => strict)) === strict).toBe(true);
   });
 
-  it('an object whose properties load others when they are read, and reads none', async () => {
+  it('an object with lazy getters, without calling them', async () => {
     let isRead = false;
     const page = {
       get next() {
@@ -201,15 +201,15 @@ describe('returns', () => {
   });
 });
 
-it('the compiler says the same, and knows what is right', () => {
+it('the types reject lazy results too, and infer other result types correctly', () => {
   const programs = async (lock: Lock, client: Leasehold): Promise<void> => {
     // @ts-expect-error -- an async generator
     await lock.run(rows);
-    // @ts-expect-error -- a promise of one
+    // @ts-expect-error -- a promise of an async generator
     await lock.run(async () => Promise.resolve(rows()));
     // @ts-expect-error -- a generator
     await lock.run(function* () {});
-    // @ts-expect-error -- what can only be iterated
+    // @ts-expect-error -- a plain async iterable
     await lock.run((): AsyncIterable<number> => rows());
     // @ts-expect-error -- a generator in some cases
     await lock.run(() => (lock.name === '' ? undefined : rows()));
@@ -249,7 +249,7 @@ it('the compiler says the same, and knows what is right', () => {
 
 declare function work<T>(): Promise<T>;
 
-/** Generic functions, as many programs have them around `run`. */
+/** Checks at compile time that generic wrappers around `run` are accepted. */
 export class Generic<Key, Value extends object> {
   readonly #values = new Map<Key, Value>();
   readonly #lock: Lock;

@@ -13,17 +13,20 @@ import { failure } from './told.ts';
 
 describe('names', () => {
   it.each(['Invoices', 'a_b', '-a', 'a-', 'a..b', '.', ' ', 'ü', 'a'.repeat(254), '../etc', 'a/b'])(
-    'that are none get a slug and a hash: %s',
+    'that are not valid Lease names get a slug and a hash: %s',
     (name) => {
       expect(leaseName(name).lease).toMatch(/^([a-z0-9-]{1,40}-)?[0-9a-f]{16}$/);
     },
   );
 
-  it.each(['', 'a'.repeat(1_025), 7 as never])('are refused: %j', (name) => {
-    expect(() => leaseName(name)).toThrow(failure('INVALID_ARGUMENT'));
-  });
+  it.each(['', 'a'.repeat(1_025), 7 as never])(
+    'are rejected if empty, too long or not a string: %j',
+    (name) => {
+      expect(() => leaseName(name)).toThrow(failure('INVALID_ARGUMENT'));
+    },
+  );
 
-  it('of sessions begin with the host', () => {
+  it('of sessions begin with the sanitized hostname', () => {
     expect(sessionPrefix('Billing_2.local')).toBe('billing-2-local');
     expect(sessionPrefix('***')).toBe('host');
     expect(sessionPrefix('a'.repeat(300)).length).toBeLessThanOrEqual(200);
@@ -66,11 +69,11 @@ describe('durations', () => {
     '1e3s',
     '-1s',
     ' 1s',
-  ])('%j is refused', (duration) => {
+  ])('%j is rejected', (duration) => {
     expect(() => milliseconds(duration, 'timeout')).toThrow(failure('INVALID_ARGUMENT'));
   });
 
-  it('without end are those of a wait alone', () => {
+  it('may be infinite only for the timeout of a wait', () => {
     expect(limitOf(Infinity)).toBeUndefined();
     expect(limitOf(undefined)).toBeUndefined();
     expect(limitOf('5s')).toBe(5_000);
@@ -79,14 +82,14 @@ describe('durations', () => {
     expect(() => lockDelaySeconds(Infinity)).toThrow('lockDelay is Infinity: give');
   });
 
-  it('of a ttl are whole seconds from 2 to an hour', () => {
+  it('of a TTL must be whole seconds, from 2 s to 1 h', () => {
     expect(ttlSeconds('15s', 'ttl')).toBe(15);
     for (const bad of ['1s', '2500ms', '61m', 0, 1_999]) {
       expect(() => ttlSeconds(bad, 'ttl')).toThrow(failure('INVALID_ARGUMENT'));
     }
   });
 
-  it('of seconds without their unit are refused with it', () => {
+  it('that look like seconds without a unit are rejected with a hint', () => {
     const meant = "is 15: numbers are milliseconds. For seconds, write '15s'";
     expect(() => ttlSeconds(15, 'ttl')).toThrow(`ttl ${meant}`);
     expect(() => lockDelaySeconds(15)).toThrow(`lockDelay ${meant}`);
@@ -96,7 +99,7 @@ describe('durations', () => {
     expect(() => ttlSeconds(1_500, 'ttl')).toThrow("ttl is 1500: give whole seconds, from '2s'");
   });
 
-  it('of an election are refused when they cannot be safe', () => {
+  it('of an election are rejected if they are unsafe', () => {
     expect(electionSettings({}, 'me')).toMatchObject({ leaseSeconds: 15, renewDeadline: 10_000 });
     for (const unsafe of [
       { leaseDuration: '10s', renewDeadline: '10s' },
@@ -109,8 +112,8 @@ describe('durations', () => {
   });
 });
 
-describe('times', () => {
-  it('have exactly six fraction digits, in order', () => {
+describe('times and versions', () => {
+  it('timestamps have exactly six fraction digits and sort chronologically', () => {
     const moment = fc.double({ min: 0, max: 4e12, noNaN: true });
     fc.assert(
       fc.property(moment, moment, (a, b) => {
@@ -121,12 +124,12 @@ describe('times', () => {
     expect(microTime(Date.UTC(2026, 0, 2, 3, 4, 5, 6) + 0.5)).toBe('2026-01-02T03:04:05.006500Z');
   });
 
-  it('count validity from before the request, less the margin', () => {
+  it('validity is counted from when the request was sent, minus a safety margin', () => {
     expect(validUntil(1_000, 15_000)).toBe(13_000);
     expect(validUntil(1_000, 15_000, 5_000)).toBe(11_000);
   });
 
-  it('of the server are those of the renewal, not of other edits', () => {
+  it("the server's renewal time comes from the write of renewTime, not from other edits", () => {
     const managedFields = [
       { time: '2026-01-01T00:00:10Z', fieldsV1: { 'f:spec': { 'f:renewTime': {} } } },
       { time: '2026-01-01T00:09:00Z', fieldsV1: { 'f:metadata': { 'f:labels': {} } } },
@@ -137,7 +140,7 @@ describe('times', () => {
     expect(renewedAtServer({ metadata: { name: 's' } })).toBeUndefined();
   });
 
-  it('of resourceVersions are compared as numbers', () => {
+  it('resourceVersions are compared as numbers', () => {
     const of = (resourceVersion?: string): bigint =>
       versionOf({ metadata: { name: 'x', ...(resourceVersion ? { resourceVersion } : {}) } });
     expect(of('9') < of('10')).toBe(true);
@@ -145,7 +148,7 @@ describe('times', () => {
   });
 });
 
-it('errors are told apart by name and code, whichever copy of the package made them', () => {
+it('errors are recognized by name and code, even from another copy of the package', () => {
   const error = new LeaseholdError('LOST', 'gone', { cause: 1 });
   expect(isLeaseholdError(error, 'LOST')).toBe(true);
   expect(isLeaseholdError(error, 'CLOSED')).toBe(false);

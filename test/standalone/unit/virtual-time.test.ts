@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { VirtualTime } from '../../../src/testing/virtual/time.ts';
 
-it('calls timers in their order, however many others are cancelled', async () => {
+it('virtual time fires timers in order, even if many others are cancelled', async () => {
   const time = new VirtualTime();
   const called: number[] = [];
   const expected: number[] = [];

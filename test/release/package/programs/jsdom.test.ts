@@ -2,7 +2,7 @@ import { strictEqual } from 'node:assert';
 import { connect } from 'leasehold';
 import { TestCluster } from 'leasehold/testing';
 
-/** Of Jest or Vitest. */
+/** The global `test` of Jest or Vitest. */
 declare function test(name: string, run: () => Promise<void>, mostMs: number): void;
 
 test('works with the globals of jsdom', async () => {

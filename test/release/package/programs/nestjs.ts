@@ -29,7 +29,7 @@ class Invoices {
   @Get('pay/:id')
   async pay(@Param('id') id: string): Promise<string> {
     console.log(`paying ${id}`);
-    // The test says when.
+    // Hold the lock until the test writes to standard input.
     await once(process.stdin, 'data');
     return currentHold().valid ? `${this.#leasehold.namespace}: paid ${id}` : 'lost';
   }

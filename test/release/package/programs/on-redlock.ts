@@ -1,4 +1,5 @@
-// Written for redlock: `test/standalone/unit/redlock-types.test.ts` compiles it with the types of that, too.
+// A program for the redlock package. `test/standalone/unit/redlock-types.test.ts` also compiles it against the original
+// types.
 import {
   ExecutionError,
   Lock,
@@ -20,7 +21,7 @@ const all: Settings = {
   db: 0,
 };
 
-/** Typed in all the ways in which programs name the types. */
+/** Uses explicit type annotations, to cover all the types that programs refer to by name. */
 export async function transfer(redlock: Redlock): Promise<string> {
   const told: string[] = [];
   redlock.on('error', (error) => {

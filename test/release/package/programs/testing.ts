@@ -14,7 +14,7 @@ async function takeOver(): Promise<void> {
   await cluster[Symbol.asyncDispose]();
 }
 
-/** These credentials go through `@kubernetes/client-node`, of which the package has only a part. */
+/** OIDC credentials are handled by `@kubernetes/client-node`, which the package bundles only in part. */
 async function connectWithOidc(): Promise<void> {
   const server = await ApiServer.start();
   const kubeconfig = JSON.parse(server.kubeconfig()) as { users: { user: object }[] };
