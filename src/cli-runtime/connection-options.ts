@@ -23,7 +23,7 @@ export function addKubeconfigOptions(command: Command): Command {
     .option('--context <name>', 'context of the kubeconfig (default: its current one)');
 }
 
-/** Those that kubectl has for all of its commands, too. `leasehold --help` tells of the hidden ones. */
+/** Adds the equivalents of kubectl's global flags. The hidden ones are documented in `leasehold --help`. */
 export function addClusterOptions(command: Command): Command {
   command.option(
     '-n, --namespace <name>',
@@ -53,10 +53,10 @@ export function addConnectionOptions(command: Command): Command {
 }
 
 /**
- * Connects, and prints warnings to stderr. Loads the library only here, which takes time.
+ * Connects, and prints warnings to stderr. Imports the library lazily, because loading it is slow.
  *
- * @param how.isSupervised - whether a supervisor may pass its locks on as soon as this process has died. It must not if they
- * are for a command, which runs on until the watchdog ends it.
+ * @param how.isSupervised - whether a supervisor may hand over this process's locks as soon as the process dies. This
+ *   must be false if the locks protect a child command, which keeps running until the watchdog kills it.
  */
 export async function open(
   flags: ConnectionFlags,
@@ -72,7 +72,7 @@ export async function open(
   return connectTo(() => openForCommands(flags), { ...logging, ...options }, how);
 }
 
-/** Connects to ask lock servers, also from where their Pods cannot be reached. */
+/** Connects in order to query lock servers. Falls back to port forwarding if their Pods are not directly reachable. */
 export async function openForServers(flags: ConnectionFlags): Promise<Leasehold> {
   const { forwardingNetwork } = await import('./port-forwarding.ts');
   return open(flags, {}, { networkOf: forwardingNetwork });
@@ -86,7 +86,7 @@ async function loggingOf(
   return { logger: pino({ name: 'leasehold', level: 'debug' }, { write: writeError }) };
 }
 
-/** Reports the few events that people should know. An error that repeats is printed once. */
+/** Returns an event listener that prints the few events that matter to users. A repeated error is printed once. */
 export function warnings(): (event: LeaseholdEvent) => void {
   let told = '';
   const toldOnce = new Set<string>();

@@ -4,7 +4,7 @@ import { withConnectionFlags } from './output/command-line.ts';
 import { SignalHandling } from './signal-receiver.ts';
 import { say } from './stderr.ts';
 
-/** Says why the command was not started, and returns the exit code. */
+/** Prints why the command could not be started, and returns the exit code. */
 export function notStarted(
   command: string,
   { code, message }: Pick<NodeJS.ErrnoException, 'code' | 'message'>,
@@ -14,7 +14,7 @@ export function notStarted(
   return isMissing ? EXIT.notFound : EXIT.notExecutable;
 }
 
-/** Why the library ended a hold. If the watchdog was faster, there is no reason yet. */
+/** The reason why the library aborted a hold. The signal has no reason yet if the watchdog reacted first. */
 export function reasonOf(signal: AbortSignal): string {
   const reason: unknown = signal.reason;
   if (isLeaseholdError(reason)) return reason.message.replace(/; stop .*$/, '');
@@ -33,7 +33,7 @@ export class Failure extends Error {
 /** Prints the error in one line and returns the exit code. */
 export function exitCodeOfError(error: unknown): number {
   const signal = SignalHandling.current?.received;
-  // The user ended the program, which caused the error.
+  // The error is only a consequence of the signal that interrupted the program.
   if (signal) return exitCodeOfSignal(signal);
   if (error instanceof Failure) {
     say(error.message);
@@ -53,7 +53,10 @@ export function exitCodeOfError(error: unknown): number {
   return EXIT.internal;
 }
 
-/** Whether `listen` of an HTTP server has failed. The library wraps errors of its own connections. */
+/**
+ * Whether this is an error from `listen` of an HTTP server. Errors of the library's own connections do not match,
+ * because the library wraps them.
+ */
 function isAddressFailure(error: unknown): error is NodeJS.ErrnoException {
   const { syscall } = (error instanceof Error ? error : {}) as NodeJS.ErrnoException;
   return syscall === 'listen' || syscall === 'getaddrinfo';

@@ -3,8 +3,8 @@ import type { LeaseholdErrorCode } from '../util/errors.ts';
 import { wrapped } from './output/wrapped.ts';
 
 /**
- * The exit codes of leasehold, where it does not pass on that of the command. They follow
- * sysexits.h where possible; 79 is free there.
+ * leasehold's own exit codes, used when it does not forward the exit code of a child command. They follow sysexits.h
+ * where possible, which leaves 79 unassigned.
  */
 export const EXIT = {
   /** `leasehold doctor` has found an error. */
@@ -22,9 +22,9 @@ export const EXIT = {
   forbidden: 77,
   configuration: 78,
   lost: 79,
-  /** Nothing was changed, as the user did not confirm it. */
+  /** Nothing was changed, because the user did not confirm. */
   declined: 80,
-  /** Nothing was changed, as the state was not what the user saw. */
+  /** Nothing was changed, because the state differs from what was shown to the user. */
   unchanged: 81,
   notExecutable: 126,
   notFound: 127,
@@ -57,7 +57,7 @@ export const EXIT_OF_ERROR: Readonly<Record<LeaseholdErrorCode, number>> = {
   SERVER_LIMIT: EXIT.internal,
 };
 
-/** The exit code that a shell reports for a process that a signal has ended. */
+/** The exit code that a shell reports for a process that was killed by this signal. */
 export function exitCodeOfSignal(signal: NodeJS.Signals): number {
   return 128 + constants.signals[signal];
 }

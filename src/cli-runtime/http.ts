@@ -5,7 +5,7 @@ import { builtins } from '../util/builtins.ts';
 export const MOST_BODY_BYTES = 16_384;
 
 /**
- * Resolves with the port.
+ * Starts listening, and resolves with the bound port.
  *
  * @param port - 0 for any free port
  * @param host - all addresses of the machine if undefined
@@ -23,13 +23,13 @@ export async function listen(
   return (server.address() as AddressInfo).port;
 }
 
-/** Undefined if it is too long. */
+/** Reads the request body. Returns undefined if it exceeds the size limit. */
 export async function bodyOf(request: IncomingMessage): Promise<string | undefined> {
   const chunks: Buffer[] = [];
   let size = 0;
   for await (const chunk of request as AsyncIterable<Buffer>) {
     size += chunk.length;
-    // Many clients read the answer only when they have sent everything.
+    // Keep draining an oversized body: many clients read the response only after sending the whole request.
     if (size <= MOST_BODY_BYTES) chunks.push(chunk);
   }
   return size <= MOST_BODY_BYTES ? Buffer.concat(chunks).toString() : undefined;
@@ -38,9 +38,10 @@ export async function bodyOf(request: IncomingMessage): Promise<string | undefin
 export const POD_UID_HEADER = 'leasehold-pod-uid';
 
 /**
- * Sends a request without a body to a port of this machine, never through a proxy. Resolves with the response's head.
+ * Sends a request without a body to a local port, never through a proxy. Resolves with the response's status and
+ * headers.
  *
- * @throws the error of the connection; an `AbortError` after `timeoutMs`
+ * @throws the connection error; an `AbortError` after `timeoutMs`
  */
 export function requestLocally(
   options: Pick<RequestOptions, 'host' | 'port' | 'method' | 'path'>,

@@ -4,14 +4,14 @@ import type { ClusterFlags } from './connection-options.ts';
 import { setInvocation, type Connection } from './output/command-line.ts';
 import { sayWarning } from './stderr.ts';
 
-/** Opens the cluster that the flags name, and prints the warnings of its API server. */
+/** Opens the cluster that the flags select, and prints the warnings of its API server. */
 export async function openCluster(flags: ClusterFlags): Promise<Cluster> {
   const cluster = await openForCommands(flags);
   cluster.transport.onWarning = sayWarning;
   return cluster;
 }
 
-/** Opens the cluster, and makes all commands that this process suggests use it. */
+/** Opens the cluster, and records its connection flags for all commands that this process suggests. */
 export async function openForCommands(flags: ClusterFlags): Promise<Cluster> {
   const cluster = await openQuietly(flags);
   setInvocation({ connection: connectionOf(cluster, flags) });
@@ -19,15 +19,15 @@ export async function openForCommands(flags: ClusterFlags): Promise<Cluster> {
 }
 
 /**
- * Names the context and the file of `KUBECONFIG` even if no flag did: a command may be pasted into another terminal, or after
- * the current context has changed.
+ * The connection flags for suggested commands. Includes the context and the `KUBECONFIG` file even if no flag set them,
+ * because a command may be pasted into another terminal, or after the current context has changed.
  */
 function connectionOf({ access, choice }: Cluster, { requestTimeout }: ClusterFlags): Connection {
   const context = /^kubeconfig .*?, context (.*)$/s.exec(access.source)?.[1];
   // In a Pod, no kubeconfig is used.
   if (context === undefined) return { ...choice, requestTimeout };
   const [file, ...others] = (process.env.KUBECONFIG ?? '').split(delimiter).filter(Boolean);
-  // The flag takes a single file.
+  // `--kubeconfig` takes a single file, so a list in `KUBECONFIG` cannot be passed on.
   const listed = file !== undefined && others.length === 0 ? resolve(file) : undefined;
   return {
     ...choice,

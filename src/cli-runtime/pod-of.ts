@@ -3,7 +3,7 @@ import { leaseApi } from '../kube/lease/lease-api.ts';
 
 const DEADLINE_MS = 3_000;
 
-/** The Pod of the first of these sessions that has one. Needs no permission on Pods. */
+/** Returns the owner Pod of the first session that has one. Needs no permission on Pods. */
 export async function podOf(
   { transport, namespace }: Pick<Cluster, 'transport' | 'namespace'>,
   sessions: readonly string[],

@@ -8,23 +8,26 @@ import type { Channel, ChannelListener, Endpoint, Network } from '../lock-server
 import { dial, tlsNetwork } from '../lock-server/server/tls-network.ts';
 import { podOf } from './pod-of.ts';
 
-/** Where Pods can be reached, a connection is there by then. */
+/**
+ * How long to try a direct connection before also forwarding a port. A reachable Pod accepts the connection within this
+ * time.
+ */
 const HEAD_START_MS = 300;
 const PERMISSION = 'apiGroups [""], resources ["pods/portforward"], verbs ["get", "create"]';
 
-/** Connects to the server's port; undefined if the server runs in no Pod. */
+/** Forwards the server's port. Resolves with undefined if the server does not run in a Pod. */
 type Forward = (signal: AbortSignal) => Promise<Duplex | undefined>;
 
 /**
- * Connects to lock servers as applications do, and through the API server where their Pods cannot be reached. Not inside of a
- * Pod, as people want to know there what applications can reach.
+ * Connects to lock servers directly, and falls back to port forwarding through the API server. There is no fallback
+ * inside a Pod, where the user wants to see what applications can reach.
  */
 export function forwardingNetwork(cluster: Cluster): Network {
   const direct = tlsNetwork();
   if (process.env.KUBERNETES_SERVICE_HOST !== undefined) return direct;
-  /** By the key of the server, as it may begin another session. */
+  /** Caches each server's Pod by the server's key, because its session may change. */
   const pods = new Map<string, string>();
-  /** The first one, as the others differ from it only in the name of the Pod. */
+  /** The first `FORBIDDEN` error. It is reused for all Pods, because later ones differ only in the Pod name. */
   let denial: Error | undefined;
   const forwardTo =
     ({ address, key, session }: Endpoint): Forward =>
@@ -48,15 +51,18 @@ export function forwardingNetwork(cluster: Cluster): Network {
   };
 }
 
-/** A connection that is tried directly and, if that fails or takes long, also through the API server. The first one stays. */
+/**
+ * A connection that is dialled directly and, if that fails or is slow, also through the API server. The first to open
+ * is kept.
+ */
 class EitherWay implements Channel {
   readonly #endpoint: Endpoint;
   readonly #listener: ChannelListener;
   readonly #direct: Channel;
   readonly #directFailed = new AbortController();
-  /** Ends the way through the API server. */
+  /** Aborts the forwarded connection. */
   readonly #forwarding = new AbortController();
-  /** Why each way has failed. Empty if there is none through the API server. */
+  /** The error of each route. `forwarded` is the empty string if port forwarding is not available. */
   readonly #troubles: { direct?: string; forwarded?: string } = {};
   #open: Channel | undefined;
 

@@ -1,9 +1,9 @@
 import { invalid } from '../util/errors.ts';
 
 /**
- * Reads the number of a port.
+ * Parses a port number.
  *
- * @param flag - for the message
+ * @param flag - the name to use in the error message
  * @throws LeaseholdError `INVALID_ARGUMENT`
  */
 export function portOf(flag: string, text: string, least: 0 | 1 = 0): number {
@@ -13,7 +13,7 @@ export function portOf(flag: string, text: string, least: 0 | 1 = 0): number {
 }
 
 /**
- * The port of the sidecar: that of `--port`, or of `LEASEHOLD_SIDECAR_PORT`, or 7117.
+ * The port of the sidecar: `--port`, otherwise `LEASEHOLD_SIDECAR_PORT`, otherwise 7117.
  *
  * @throws LeaseholdError `INVALID_ARGUMENT`
  */

@@ -1,11 +1,11 @@
 import { extname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-/** Programs that commands start. */
+/** The paths of the helper programs that CLI commands spawn. */
 export const SUPERVISE = locate('../supervisor/supervise.ts', 'supervise.js');
 export const WATCHDOG = locate('../supervisor/watchdog/watchdog.ts', 'watchdog.js');
 
-/** The files of the dashboard's page. Running from the sources uses those of the last build. */
+/** The directory of the dashboard's static files. When run from source, the CLI uses the files of the last build. */
 export const PAGE = locate('../../dist/cli/page', 'page');
 
 /** Resolves a path relative to this module, which is in `src` or bundled into `dist/cli`. */

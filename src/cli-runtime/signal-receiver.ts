@@ -13,7 +13,7 @@ export const FORWARDED_SIGNALS = [
 
 type Forwarded = (typeof FORWARDED_SIGNALS)[number];
 
-/** Signals that end a wait. */
+/** Signals that cancel the wait for a lock or for leadership. */
 const ENDING: ReadonlySet<NodeJS.Signals> = new Set([
   'SIGINT',
   'SIGTERM',
@@ -24,17 +24,18 @@ const ENDING: ReadonlySet<NodeJS.Signals> = new Set([
 
 export interface SignalReceiver {
   forward(signal: Forwarded): void;
-  /** SIGTSTP, which Ctrl-Z sends if the command does not have the terminal itself. */
+  /** Handles SIGTSTP, which leasehold receives on Ctrl-Z if the command is not in the terminal's foreground. */
   suspend(): void;
   resume(): void;
 }
 
 /**
- * Decides what a signal does. While leasehold waits for a lock, it ends the wait. While the command runs, it goes to
- * the command. While the lock is released, only a second signal ends the program before that is done.
+ * Dispatches signals by phase. While leasehold waits for a lock, a signal cancels the wait. While the command runs,
+ * signals are forwarded to it. While the lock is being released, only a second signal exits before the release is
+ * complete.
  */
 export class SignalHandling {
-  /** That of this program, if its command handles signals. */
+  /** The instance of this process, if the running CLI command handles signals. */
   static current: SignalHandling | undefined;
   readonly #given = new AbortController();
   readonly #exit: (signal: NodeJS.Signals) => void;
@@ -43,7 +44,7 @@ export class SignalHandling {
   #isTerminating = false;
   readonly #suspend = (): void => this.#receiver?.suspend();
 
-  /** @param exit - for a second signal */
+  /** @param exit - called on a second signal */
   constructor(
     exit: (signal: NodeJS.Signals) => void = (signal) => process.exit(exitCodeOfSignal(signal)),
   ) {
@@ -53,22 +54,22 @@ export class SignalHandling {
     process.on('SIGCONT', () => this.#receiver?.resume());
   }
 
-  /** Aborts with the first signal that is not for the command. */
+  /** Aborts on the first terminating signal that is not forwarded to the command. */
   get waiting(): AbortSignal {
     return this.#given.signal;
   }
 
-  /** The signal that ended the wait. */
+  /** The signal that cancelled the wait. */
   get received(): NodeJS.Signals | undefined {
     return this.#received;
   }
 
-  /** Whether the command was sent a SIGTERM. Then no other command is started. */
+  /** Whether SIGTERM was forwarded to the command. If so, the command must not be restarted. */
   get isTerminating(): boolean {
     return this.#isTerminating;
   }
 
-  /** Sends all further signals to the receiver, until it is called with `undefined`. */
+  /** Forwards all further signals to the receiver. Pass `undefined` to stop forwarding. */
   handTo(receiver: SignalReceiver | undefined): void {
     this.#receiver = receiver;
     // Without a command, Ctrl-Z suspends the process as usual.

@@ -10,19 +10,19 @@ export function say(message: string): void {
   writeError(`leasehold: ${toType(message)}\n`);
 }
 
-/** Prints a warning of the API server as kubectl does, and each one once. */
+/** Prints an API server warning like kubectl does. Each distinct warning is printed once. */
 export const sayWarning = onceEach((text) => writeError(`Warning: ${text}\n`));
 
 /**
- * Writes to stderr without waiting for it. A terminal that was stopped by Ctrl-S, or a pipe that nobody reads, must
- * not delay renewals. `process.stderr` would change the mode of a pipe that the command shares.
+ * Writes to stderr without blocking. A terminal stopped by Ctrl-S, or a full pipe, must not delay renewals.
+ * `process.stderr` is avoided because it would change the blocking mode of a pipe that the child command shares.
  */
 export function writeError(text: string): void {
   waiting += text;
   if (!isWriting) writeWaiting();
 }
 
-/** Called with an error if nobody reads stderr any more. That is ignored. */
+/** Writes the buffered text. As the callback of `write`, it ignores errors, such as a closed stderr. */
 function writeWaiting(): void {
   const text = waiting;
   waiting = '';
@@ -35,6 +35,6 @@ process.on('exit', () => {
   try {
     writeSync(2, waiting);
   } catch {
-    // Nobody reads stderr any more.
+    // stderr is closed, so the text is dropped.
   }
 });

@@ -1,14 +1,14 @@
 import { Command } from 'commander';
 import { addClusterOptions } from '../cli-runtime/connection-options.ts';
 
-/** Moves options that stand before the command, as people type them for kubectl, behind it. */
+/** Moves connection flags that precede the command behind it, so that kubectl-style `-n billing ls` works. */
 export function commandFirst(words: readonly string[]): readonly string[] {
   const { options } = addClusterOptions(new Command());
   let at = 0;
   for (let word = words[at]; word !== undefined; word = words[at]) {
     const [flag] = word.split('=', 1);
     const isAlone = options.some(({ short, long }) => word === short || word === long);
-    // All of them need a value.
+    // Every connection flag takes a value, so skip two words.
     if (isAlone) at += 2;
     else if (options.some(({ short, long }) => flag === long || isAttached(word, short))) at += 1;
     else break;
@@ -17,7 +17,7 @@ export function commandFirst(words: readonly string[]): readonly string[] {
   return command === undefined ? words : [command, ...words.slice(0, at), ...others];
 }
 
-/** Such as `-nbilling`. */
+/** Whether the word is a short flag with its value attached, such as `-nbilling`. */
 function isAttached(word: string, short: string | undefined): boolean {
   return short !== undefined && word.startsWith(short);
 }

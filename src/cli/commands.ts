@@ -16,7 +16,7 @@ import { addServerCommand } from './commands/server-command.ts';
 import { addSidecarCommand } from './commands/sidecar-command.ts';
 import { addWatchCommand } from './commands/watch-command.ts';
 
-/** In the order of `--help`. They load large modules only when they run, so that `--help` is fast. */
+/** All commands, in the order of `--help`. They import large modules only when they run, so that `--help` is fast. */
 export const COMMANDS: readonly ((program: Command) => void)[] = [
   addExecCommand,
   addElectCommand,

@@ -4,11 +4,14 @@ import type { Facts } from '../inspect/facts.ts';
 import { commandFirst } from './command-first.ts';
 import { addClusterOptions, type ClusterFlags } from '../cli-runtime/connection-options.ts';
 
-/** Directives of the protocol that kubectl has for its plugins: whether names of files complete a word without offers. */
+/**
+ * Directives of kubectl's plugin completion protocol: whether the shell falls back to file names if there are no
+ * suggestions.
+ */
 const FILES = ':0';
 const NO_FILES = ':4';
 
-/** The kinds of Leases that the first argument of a command names. */
+/** For each command, the kinds of Lease that its first argument can refer to. */
 const NAMED: Readonly<Record<string, readonly Facts['kind'][]>> = {
   exec: ['lock'],
   elect: ['election'],
@@ -30,28 +33,28 @@ interface Offer {
 }
 
 /**
- * Completes the last one of these words of a command line, which may be empty.
+ * Completes the last word of a command line. That word may be empty.
  *
- * @returns a line `word<tab>description` for each offer, and last a directive
+ * @returns one line `word<tab>description` for each suggestion, followed by a directive
  */
 export async function complete(program: Command, words: readonly string[]): Promise<string[]> {
   const last = words.at(-1) ?? '';
   const before = words.slice(0, -1);
-  // After that comes the command that leasehold runs.
+  // The words after `--` belong to the child command.
   if (before.includes('--')) return [FILES];
-  // Of `--server=ord` only the value is completed.
+  // In `--server=ord`, only the value is completed.
   const [, flag, value] = /^(--[a-z-]+)=(.*)$/s.exec(last) ?? [];
   const current = value ?? last;
   const typed = flag === undefined ? before : [...before, flag];
   const offers = await offersFor(program, typed, last);
   if (!offers) return [FILES];
-  // Names may contain anything, but the script reads lines.
+  // Skip names with control characters, because the completion script reads line by line.
   const fitting = offers.filter(({ word }) => word.startsWith(current) && !/\p{Cc}/u.test(word));
   return [...fitting.map(({ word, about }) => (about ? `${word}\t${about}` : word)), NO_FILES];
 }
 
 /**
- * Undefined for the name of a file.
+ * Returns the suggestions, or undefined if the shell should complete a file name.
  *
  * @param last - the word to complete
  */
@@ -82,14 +85,17 @@ async function offersFor(
   if (!hasCommand) {
     return program.commands.map((one) => ({ word: one.name(), about: one.summary() }));
   }
-  // The names of its locks are no Leases, and to ask for them takes too long.
+  // The locks of a lock server are not completed: they are not Leases, and querying the server is too slow.
   if (names > 0 || flags.server !== undefined) return [];
   const kinds = NAMED[name];
   if (kinds) return inCluster(flags, (cluster) => leases(cluster, kinds));
   return (command.registeredArguments[0]?.argChoices ?? []).map((word) => ({ word }));
 }
 
-/** What was typed so far: options with values, how many names, and the option that still needs its value. */
+/**
+ * Parses the words typed so far into option values, the number of positional arguments, and the option that still needs
+ * a value.
+ */
 function parse(
   { options }: Command,
   words: readonly string[],
@@ -118,7 +124,7 @@ function parse(
   return { flags, names, open };
 }
 
-/** Offers nothing if the cluster cannot be asked. */
+/** Reads suggestions from the cluster. Returns none if that fails. */
 async function inCluster(
   flags: ClusterFlags,
   offers: (cluster: Cluster) => Promise<Offer[]>,

@@ -1,5 +1,6 @@
 #!/usr/bin/env node
 import { start } from './start.ts';
 
-// Not told by the name of a link: where package managers start programs by scripts, Tab would run the command.
+// A separate entry point, not a symlink: some package managers start programs through wrapper scripts, which hide the
+// link's name, so Tab would run the command.
 void start('kubectl_complete-leasehold');

@@ -2,5 +2,5 @@
 import { basename } from 'node:path';
 import { start } from './start.ts';
 
-// People link the names of the other programs to this file, too.
+// Dispatch on the program name, because users may symlink the kubectl plugin names to this file.
 void start(basename(process.argv[1] ?? ''));

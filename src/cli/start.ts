@@ -17,7 +17,7 @@ Commands that use the cluster also take kubectl's --as, --as-group, --as-uid,
 
 Each command has a manual, such as 'leasehold exec --help'.`;
 
-/** @param typed - by which words the user starts it */
+/** @param typed - how the user invokes the program, such as `npx leasehold` */
 function createProgram(typed: string): Command {
   const program = new Command(typed)
     .description('Distributed locks and leader election on Kubernetes Leases.')
@@ -36,7 +36,7 @@ function createProgram(typed: string): Command {
       if (command.getOptionValue('output') !== 'yaml') return;
       const { useYaml } = await import('../cli-runtime/output/json.ts');
       await useYaml();
-      // The commands know one format for programs.
+      // Commands only check for `json`. The output functions convert to YAML.
       command.setOptionValue('output', 'json');
     });
   for (const add of COMMANDS) add(program);
@@ -49,8 +49,8 @@ function createProgram(typed: string): Command {
 /**
  * Runs the command line of this process.
  *
- * @param name - which program it is: `leasehold`, kubectl's plugin `kubectl-leasehold`, or
- * `kubectl_complete-leasehold`, which kubectl asks for words and which never runs a command
+ * @param name - the program name: `leasehold`, the kubectl plugin `kubectl-leasehold`, or `kubectl_complete-leasehold`,
+ *   which prints completions for kubectl and never runs a command
  */
 export async function start(name: string): Promise<void> {
   const words = process.argv.slice(2);
@@ -76,7 +76,7 @@ export async function start(name: string): Promise<void> {
   process.exit();
 }
 
-/** Completes the last of these words. */
+/** Prints the completions for the last word. */
 async function answer(words: readonly string[]): Promise<void> {
   const { complete } = await import('./complete.ts');
   const lines = await complete(createProgram('leasehold'), words);

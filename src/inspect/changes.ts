@@ -12,25 +12,28 @@ type Details = Partial<
 
 interface Known {
   readonly facts: Facts;
-  /** When the last renewal was seen, by our clock. */
+  /** When the last renewal was observed, by the local monotonic clock. */
   seenAt: number;
   isOverdue: boolean;
 }
 
 /**
- * Compares successive states of Leases and reports what has changed. It may see a state twice, or a
- * new list after a gap.
+ * Compares successive states of Leases and reports the changes. It tolerates duplicate states, and a relist after
+ * missed events.
  */
 export class ChangeTracker {
   readonly #clock: Clock;
   readonly #tell: (change: Change) => void;
   readonly #known = new Map<string, Known>();
-  /** When each attempt began to wait or hold, and each leader to lead, if that was seen. */
+  /** When each wait, hold, session and term started, if the start was observed. */
   readonly #beginnings = new Map<string, number>();
-  /** The server's clock minus ours. */
+  /** The API server's clock minus the local wall clock, in milliseconds. */
   #offset = 0;
   #started = false;
-  /** States in between were missed. So it is unknown when something began, and why a session is missing. */
+  /**
+   * True while a relist is processed. Events were missed, so start times are unknown, and so is the reason why a
+   * session is missing.
+   */
   #isAfterGap = false;
 
   constructor(clock: Clock, tell: (change: Change) => void) {
@@ -42,7 +45,7 @@ export class ChangeTracker {
     return [...this.#known.values()].map(({ facts }) => facts);
   }
 
-  /** Takes a list of all Leases. The first list reports no changes. */
+  /** Processes a full list of Leases. The first list reports no changes. */
   listed({ facts, at }: Listed): void {
     this.#offset = at - this.#clock.wall();
     if (this.#started) this.#compare(facts);
@@ -51,12 +54,15 @@ export class ChangeTracker {
     for (const one of facts) {
       this.#note(one, Math.max(0, at - (renewalOf(one)?.at ?? at)), before.get(keyOf(one)));
     }
-    // Do not report what was overdue before.
+    // Do not report sessions and leaders that were already overdue at the first list.
     if (!this.#started) this.#becameLate(() => true);
     this.#started = true;
   }
 
-  /** Handles new sessions first and deleted ones last, as changes of locks refer to them. */
+  /**
+   * Diffs a relist against the known state. Handles new sessions first and deleted sessions last, because lock changes
+   * refer to them.
+   */
   #compare(facts: readonly Facts[]): void {
     const there = new Set(facts.map(keyOf));
     const isSession = ({ kind }: Facts): boolean => kind === 'session';
@@ -70,7 +76,7 @@ export class ChangeTracker {
     this.#isAfterGap = false;
   }
 
-  /** Returns what was known before. */
+  /** Stores the new state of a Lease, reports its changes, and returns the previous state. */
   #replace(facts: Facts): Known | undefined {
     const key = keyOf(facts);
     const before = this.#known.get(key);
@@ -94,15 +100,16 @@ export class ChangeTracker {
   }
 
   /**
-   * Reports who is overdue. Call it about every second while the watch works.
+   * Reports sessions and leaders that have become overdue. Call this about once per second while the watch is healthy.
    *
-   * @param isConfirmed - whether a direct read has shown that the renewal is missing, and was not just lost on its way here
+   * @param isConfirmed - whether a direct read has confirmed that the renewal is missing, and not merely that its watch
+   *   event was lost
    */
   tick(isConfirmed: (facts: Facts) => boolean): void {
     for (const late of this.#becameLate(isConfirmed)) this.#sayOfBeat(late, 'overdue');
   }
 
-  /** Keeps the state of a Lease whose last renewal was `ago` milliseconds ago. */
+  /** Stores the state of a Lease whose last renewal was `ago` milliseconds ago. */
   #note(facts: Facts, ago: number, before: Known | undefined): void {
     const renewal = renewalOf(facts);
     const wasOverdue = renewal !== undefined && (before?.isOverdue ?? false);
@@ -111,7 +118,10 @@ export class ChangeTracker {
     if (wasOverdue && !isOverdue) this.#sayOfBeat(facts, 'renewed');
   }
 
-  /** Those whose renewal has become overdue since the last call, by what this process has seen. */
+  /**
+   * Marks and returns the sessions and elections that have become overdue since the last call, based on the observed
+   * renewals.
+   */
   #becameLate(isConfirmed: (facts: Facts) => boolean): Facts[] {
     const now = this.#clock.now();
     const late = [...this.#known.values()].filter(({ facts, seenAt, isOverdue }) => {
@@ -208,7 +218,7 @@ export class ChangeTracker {
     }
   }
 
-  /** A new or deleted Lease does not count as a change of the number. */
+  /** Reports a change of a semaphore's limit. Deleting the Lease does not count as such a change. */
   #resizing(before: LockFacts | undefined, after: LockFacts | undefined): void {
     const [was, is] = [before?.resized, after?.resized];
     const now = is ?? was;
@@ -230,7 +240,7 @@ export class ChangeTracker {
       this.#say(session, 'session-began', who);
       this.#begins(key);
     } else if (before?.process !== undefined && after?.process === undefined) {
-      // The deletion of a revoked one is not reported.
+      // The session was revoked or deleted. Deleting an already revoked session is not reported.
       const held = this.#lasted(key, session.startedAt);
       this.#say(session, after ? 'session-revoked' : 'session-ended', { ...who, held });
     }
@@ -288,7 +298,7 @@ export class ChangeTracker {
     if (!this.#isAfterGap) this.#beginnings.set(key, this.#clock.now());
   }
 
-  /** Milliseconds since it was seen to begin, or since the time in the Lease. */
+  /** Milliseconds since the observed start, or since the timestamp in the Lease if the start was not observed. */
   #lasted(key: string, since: number | undefined): number | undefined {
     const begun = this.#beginnings.get(key);
     this.#beginnings.delete(key);
@@ -326,7 +336,10 @@ function keyOf(facts: Facts): string {
   return `${facts.namespace}/${facts.lease}`;
 }
 
-/** The last renewal, and after how many milliseconds another one is due. Undefined if none is due. */
+/**
+ * The last renewal, and the milliseconds after which it is overdue (`every`). Undefined if the Lease is not being
+ * renewed.
+ */
 function renewalOf(facts: Facts): { id: string; at: number; every: number } | undefined {
   if (facts.kind === 'session' && facts.process !== undefined) {
     const at = facts.renewedAt ?? 0;

@@ -7,7 +7,7 @@ import {
 import type { LockFacts, SessionFacts } from './facts.ts';
 import { namesOf, type Snapshot } from './snapshot.ts';
 
-/** The most certain proof first. Each level includes the waits of the levels before it. */
+/** The certainty levels of a deadlock, highest first, with the kinds of waits that each level considers. */
 const PROOFS: readonly ['certain' | 'likely' | 'possible', readonly HeldUp['kind'][]][] = [
   ['certain', ['awaited', 'yields']],
   ['likely', ['awaited', 'yields', 'inside']],
@@ -15,14 +15,14 @@ const PROOFS: readonly ['certain' | 'likely' | 'possible', readonly HeldUp['kind
 ];
 
 /**
- * Processes that wait for each other, the most certain deadlocks first. Deadlocks that share a wait
- * with an earlier one are omitted. See `docs/deadlocks.md`.
+ * Finds cycles of processes that wait for each other, the most certain first. Deadlocks that share a wait with an
+ * earlier one are omitted. See `docs/deadlocks.md`.
  */
 export function deadlocksIn(snapshot: Snapshot) {
   const living = snapshot.facts.filter((one) => one.kind === 'lock').map(livingIn(snapshot));
   const sessions = snapshot.facts.filter((one) => one.kind === 'session');
   const waits = [...sessions.flatMap(told(snapshot)), ...processWaits(living)];
-  // Graphs of ten thousand locks take long.
+  // Skip building the graphs, which is slow for ten thousand locks.
   if (waits.length === 0) return [];
   const covered = new Set<string>();
   return PROOFS.flatMap(([proof, kinds]) => {
@@ -37,7 +37,10 @@ export function deadlocksIn(snapshot: Snapshot) {
   });
 }
 
-/** Omits entries of processes that are dead or seem to be, as others can take over from them. */
+/**
+ * Removes the entries of dead or overdue processes. They cannot cause a deadlock, because waiters can take over their
+ * locks.
+ */
 function livingIn(snapshot: Snapshot) {
   return (lock: LockFacts): ContendedLock => {
     const lives = (entry: LockFacts['holders'][number]): boolean => {
@@ -55,7 +58,10 @@ function told(snapshot: Snapshot) {
       : [];
 }
 
-/** A session that holds one lock and waits for another one. It may do so in separate tasks. */
+/**
+ * Infers a wait for each session that holds one lock and waits for another. This is weak evidence, because separate
+ * tasks may be involved.
+ */
 function processWaits(locks: readonly ContendedLock[]): HeldUp[] {
   const keptBy = new Map<string, string[]>();
   for (const { holders } of locks) {
@@ -81,10 +87,13 @@ function participantOf(snapshot: Snapshot, { wait, holds, waitsFor }: Participan
     session: wait.session,
     process: process ?? null,
     pod: pod ?? null,
-    /** The lock that the previous process waits for. The last process waits for the first one's. */
+    /** The lock that the previous member of the cycle waits for. The last member waits for the lock of the first. */
     holds: namesOf(holds),
     waitsFor: namesOf(waitsFor),
-    /** If a task waits for another task of its process, the attempt by which that holds the lock. */
+    /**
+     * The waiting attempt. If a task waits for another task of the same process, this is the attempt that holds the
+     * lock.
+     */
     attempt: wait.behind,
     waitedSeconds: snapshot.age(entry?.since),
   };

@@ -24,7 +24,10 @@ import { waitsOf } from '../protocol/waits.ts';
 import { SERVER_ROLE, serviceNames } from '../lock-server/server/service-names.ts';
 import type { LeaseNames } from './views.ts';
 
-/** What is kept of a Lease to show it, as there may be ten thousand. Times are milliseconds since the epoch. */
+/**
+ * The fields of a Lease that are needed for display. The rest is dropped, because there may be ten thousand Leases.
+ * Times are milliseconds since the epoch.
+ */
 export type Facts =
   LockFacts | ElectionFacts | SessionFacts | ScheduleFacts | StateFacts | ServerFacts | OtherFacts;
 
@@ -34,13 +37,13 @@ interface Identified extends LeaseNames {
 
 export interface LockFacts extends Identified, Omit<LockRecord, 'lease' | 'version'> {
   readonly kind: 'lock';
-  /** When the last holder got it, by the clock of the writer. */
+  /** When the lock was last granted, by the writer's clock. */
   readonly grantedAt: number | undefined;
-  /** Set if it is in the memory of a lock server and has no Lease. */
+  /** Set if the lock is in the memory of a lock server and has no Lease. */
   readonly served?: Served;
 }
 
-/** The server tells only of the first holders and waiters. These are the numbers of all. */
+/** The total counts for a lock on a lock server, which returns only the first holders and waiters. */
 interface Served {
   readonly server: string;
   readonly holding: number;
@@ -50,7 +53,7 @@ interface Served {
 
 export type ElectionFacts = ReturnType<typeof electionFacts>;
 export type SessionFacts = ReturnType<typeof sessionFacts>;
-/** A lock server. Who serves is in other Leases: see `server-view.ts`. */
+/** A lock server. Its members and partition owners are stored in other Leases: see `server-view.ts`. */
 export type ServerFacts = Identified & { readonly kind: 'server' };
 export type StateFacts = ReturnType<typeof stateFacts>;
 export type OtherFacts = ReturnType<typeof otherFacts>;
@@ -60,16 +63,16 @@ export interface ScheduleFacts
     Identified,
     Pick<ScheduleRecord, 'createdAt' | 'plan' | 'run' | 'last' | 'earlier' | 'pausing'> {
   readonly kind: 'schedule';
-  /** The error, if it cannot be read. */
+  /** The error message, if the schedule cannot be parsed. */
   readonly unreadable: string | undefined;
 }
 
-/** The names of its other Leases are longer, and have at most 1,024 characters. */
+/** Leaves room for the suffixes of the server's other Leases, whose names are limited to 1,024 characters. */
 const MOST_SERVER_NAME = 1_000;
 const NODE_NAMESPACE = 'kube-node-lease';
 const API_SERVER_LABEL = 'apiserver.kubernetes.io/identity';
 
-/** Reads any Lease. Never throws. */
+/** Classifies and parses any Lease. Never throws. */
 export function factsOf(lease: Lease): Facts {
   const { namespace = '', name, uid = '', annotations } = lease.metadata;
   const identified = { namespace, lease: name, name: annotations?.[NAME_ANNOTATION] || name, uid };
@@ -89,19 +92,19 @@ function isLock(lease: Lease): boolean {
   if (lease.spec?.strategy) return false;
   const role = labels?.[ROLE_LABEL];
   if (role !== undefined) return role === 'lock';
-  // The label was removed, but the entries still count.
+  // A Lease without the role label is still a lock if it has holder or queue entries.
   return Object.keys(annotations).some(
     (key) => key.startsWith(HOLDER_PREFIX) || key.startsWith(QUEUE_PREFIX),
   );
 }
 
-/** The other Leases of lock servers are named after their parts. */
+/** Whether this is the main Lease of a lock server. The server's other Leases are named after their partitions. */
 function isServer({ metadata }: Lease, name: string): boolean {
   if (metadata.labels?.[ROLE_LABEL] !== SERVER_ROLE || name.length > MOST_SERVER_NAME) return false;
   return metadata.name === serviceNames(name).service;
 }
 
-/** Describes a Lease without a role that is not an election. */
+/** Describes a Lease without a role label. Returns undefined if the Lease is an election. */
 function strangerOf(lease: Lease): string | undefined {
   const { metadata, spec } = lease;
   if (metadata.namespace === NODE_NAMESPACE) return 'heartbeat of a node';
@@ -112,7 +115,7 @@ function strangerOf(lease: Lease): string | undefined {
 }
 
 function lockFacts(lease: Lease, identified: Identified): LockFacts {
-  // The record also has the Lease, which would take much memory.
+  // Drop the full Lease from the record to save memory.
   const { lease: _, version: _version, ...record } = parseRecord(lease);
   return { kind: 'lock', ...record, ...identified, grantedAt: moment(lease.spec?.acquireTime) };
 }
@@ -142,7 +145,7 @@ function stateFacts(lease: Lease, identified: Identified) {
     ...identified,
     /** By the clock of the last writer. */
     changedAt: moment(lease.spec?.renewTime),
-    /** Those that wait at a barrier. */
+    /** The parties that wait at a barrier. */
     parties,
     ...(read ?? { what: undefined, says: 'unreadable', writes: 0 }),
   } as const;
@@ -158,7 +161,7 @@ function electionFacts(lease: Lease, identified: Identified) {
     /** By the leader's clock. */
     since: free ? undefined : moment(spec?.acquireTime),
     renewedAt: free ? undefined : renewedAt(lease),
-    /** When the last term ended, by the clock of who ended it. */
+    /** When the last term ended, by the clock of the process that ended it. */
     releasedAt: free ? moment(spec?.renewTime) : undefined,
     durationSeconds: spec?.leaseDurationSeconds ?? 0,
     transitions: spec?.leaseTransitions ?? 0,
@@ -178,17 +181,17 @@ function sessionFacts(lease: Lease, identified: Identified) {
   return {
     kind: 'session',
     ...identified,
-    /** Name of the Pod or host. Undefined if the session was revoked. */
+    /** The name of the Pod or host. Undefined if the session was revoked. */
     process: isBlank(lease) ? undefined : (spec?.holderIdentity ?? undefined),
-    /** Name of the Pod that owns it. */
+    /** The name of the Pod that owns the session. */
     pod: metadata.ownerReferences?.find((owner) => owner.kind === 'Pod')?.name,
     container: metadata.annotations?.[CONTAINER_ANNOTATION],
     startedAt: moment(metadata.creationTimestamp),
     renewedAt: renewedAt(lease),
     ttlSeconds: spec?.leaseDurationSeconds ?? 0,
-    /** Attempts that their owner disowns. */
+    /** The attempts that the session's process has abandoned. */
     voided: voidAttempts(lease),
-    /** The attempt that a waiter asks the owner about. */
+    /** The attempt that a waiter has challenged. The session's process must confirm or abandon it. */
     challenge: metadata.annotations?.[CHALLENGE_ANNOTATION],
     waits: waitsOf(lease),
   } as const;
@@ -198,16 +201,16 @@ function otherFacts(lease: Lease, identified: Identified, description: string) {
   return {
     kind: 'other',
     ...identified,
-    /** Derived from the form of the Lease. */
+    /** The kind of Lease, guessed from its fields. */
     description,
     holder: lease.spec?.holderIdentity || undefined,
     renewedAt: renewedAt(lease),
-    /** Set if it locks a state of Terraform or OpenTofu. */
+    /** Set if the Lease is a Terraform or OpenTofu state lock. */
     terraform: terraformLock(lease),
   } as const;
 }
 
-/** By the server's clock if possible, otherwise by the writer's. */
+/** The time of the last renewal, by the API server's clock if available, otherwise by the writer's. */
 function renewedAt(lease: Lease): number | undefined {
   return renewedAtServer(lease) ?? moment(lease.spec?.renewTime);
 }

@@ -12,7 +12,7 @@ const ORDER: readonly Facts['kind'][] = [
 ];
 const MOST_SUGGESTIONS = 3;
 
-/** Whether the name is that of the Lease, or the one that applications use. */
+/** Whether `name` matches the name of the Lease or the name that applications use. */
 export function isNamed(facts: Pick<Facts, 'name' | 'lease'>, name: string): boolean {
   return facts.name === name || facts.lease === name || facts.lease === leaseName(name).lease;
 }
@@ -23,7 +23,7 @@ export function findNamed(facts: readonly Facts[], name: string): Facts | undefi
   return named.sort((a, b) => ORDER.indexOf(a.kind) - ORDER.indexOf(b.kind))[0];
 }
 
-/** Similar names: with few different letters, or with `name` as a part. */
+/** Suggests names that are within a small edit distance of `name`, or contain it. */
 export function nearNames(facts: readonly Facts[], name: string): string[] {
   const wanted = name.toLowerCase();
   const near: { readonly name: string; readonly distance: number }[] = [];
@@ -38,7 +38,7 @@ export function nearNames(facts: readonly Facts[], name: string): string[] {
   return [...new Set(near.map((one) => one.name))].slice(0, MOST_SUGGESTIONS);
 }
 
-/** The number of letters to insert, remove or replace. More than `most` if the texts differ more. */
+/** The Levenshtein distance. If it exceeds `max`, the result may be any number above `max`. */
 function editDistance(a: string, b: string, most: number): number {
   if (Math.abs(a.length - b.length) > most) return most + 1;
   let previous = Array.from({ length: b.length + 1 }, (_, index) => index);
@@ -55,7 +55,7 @@ function editDistance(a: string, b: string, most: number): number {
   return previous[b.length] ?? 0;
 }
 
-/** The session that made this attempt, as far as its id tells: for entries that cannot be read. */
+/** Guesses the session of an attempt from the prefix of its id. Used for entries that cannot be parsed. */
 export function sessionOfAttempt(
   id: string,
   sessions: Iterable<SessionFacts>,

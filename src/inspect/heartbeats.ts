@@ -3,13 +3,16 @@ import type { Facts, ElectionFacts, SessionFacts } from './facts.ts';
 /** A Lease that a process renews for as long as it lives. Times are milliseconds since the epoch, by the server's clock. */
 export interface Heartbeat {
   readonly facts: SessionFacts | ElectionFacts;
-  /** From when a `Snapshot` shows it as silent, if it ever does, and as overdue. In ascending order. */
+  /**
+   * The times at which a `Snapshot` starts to show the holder as silent (sessions only) and as overdue, in ascending
+   * order.
+   */
   readonly deadlines: readonly number[];
-  /** When a read last showed that the process had not renewed since. */
+  /** When a read last confirmed that there was no newer renewal. */
   confirmedAt: number;
 }
 
-/** Tracks for each session and leader up to when it is certain that no renewal was missed. */
+/** Tracks, for each session and leader, up to what time the watch is known to have missed no renewal. */
 export class Heartbeats {
   readonly #all = new Map<string, Heartbeat>();
 
@@ -19,7 +22,7 @@ export class Heartbeats {
     for (const one of facts) this.#add(one, at);
   }
 
-  /** An event confirms nothing: a newer one may still be on its way. */
+  /** A watch event confirms nothing, because a newer event may still be in flight. */
   written(facts: Facts): void {
     const known = this.#all.get(keyOf(facts));
     if (known && isSameRenewal(known.facts, facts)) return;
@@ -31,7 +34,10 @@ export class Heartbeats {
     this.#all.delete(keyOf(facts));
   }
 
-  /** Takes a direct read. If it shows a newer renewal, the heartbeat stays unconfirmed until the watch delivers that. */
+  /**
+   * Records a direct read. If it shows a newer renewal, the heartbeat stays unconfirmed until the watch delivers that
+   * renewal.
+   */
   read(facts: Facts, at: number): void {
     const known = this.#all.get(keyOf(facts));
     if (known && isSameRenewal(known.facts, facts)) known.confirmedAt = at;
@@ -42,7 +48,7 @@ export class Heartbeats {
     return [...this.#all.values()].filter((one) => nextDeadline(one) <= at);
   }
 
-  /** The latest time up to `at` for which a snapshot shows only confirmed deaths. */
+  /** The latest time, not after `at`, at which a snapshot shows only confirmed missing renewals. */
   confirmedUntil(at: number): number {
     return this.unconfirmed(at).reduce((until, one) => Math.min(until, nextDeadline(one) - 1), at);
   }
@@ -62,7 +68,7 @@ export class Heartbeats {
 /** A snapshot compares whole seconds, so each limit is exceeded a second after it was reached. */
 function deadlinesOf(facts: Heartbeat['facts']): number[] {
   const { renewedAt } = facts;
-  // Without a time of renewal, the Lease itself says that it is overdue.
+  // A Lease without a renewal time is always overdue, so there is nothing to confirm.
   if (renewedAt === undefined) return [];
   const limits =
     facts.kind === 'session'

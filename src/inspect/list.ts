@@ -18,10 +18,10 @@ export interface Listed {
 }
 
 /**
- * Lists Leases and keeps what is shown of each. Sends one GET for every 500 Leases.
+ * Lists Leases and keeps only the fields needed for display. Sends one GET for every 500 Leases.
  *
- * @throws LeaseholdError `FORBIDDEN` with the rule to add; `INVALID_ARGUMENT` for a selector;
- * `API_UNREACHABLE`, `UNAUTHORIZED`, `API_ERROR`
+ * @throws LeaseholdError `FORBIDDEN` with the RBAC rule to add; `INVALID_ARGUMENT` for an invalid selector;
+ *   `API_UNREACHABLE`, `UNAUTHORIZED`, `API_ERROR`
  */
 export async function listLeases(
   transport: Requests,
@@ -35,8 +35,8 @@ export async function listLeases(
 }
 
 /**
- * Lists Leases together with their sessions. With a selector, it lists all Leases a second time and takes the chosen ones
- * from that list: a holder in the first list may have released its lock and ended its session before the second.
+ * Lists Leases together with their sessions. With a selector, it lists all Leases a second time and takes the selected
+ * ones from the second list, because a holder may release its lock and end its session between the two lists.
  *
  * @throws LeaseholdError as {@link listLeases} does
  */
@@ -56,15 +56,15 @@ export async function listSnapshot(
 }
 
 export interface FollowListener extends Omit<CollectionListener<Facts>, 'listed'> {
-  /** Called with all Leases, at first and whenever changes may have been missed. */
+  /** Called with all Leases after the initial list and after every relist. */
   listed(listed: Listed): void;
 }
 
 /**
- * Follows the Leases of a namespace, or of all namespaces, until the signal aborts; see {@link CollectionWatch}.
+ * Lists and watches the Leases of one or all namespaces until the signal aborts; see {@link CollectionWatch}.
  *
- * @throws LeaseholdError if the first list fails, or the first watch is forbidden. A later 403 is an interruption, as an API
- * server denies all requests for a moment after it has started
+ * @throws LeaseholdError if the first list fails, or the first watch is forbidden. A later 403 is only an interruption,
+ *   because an API server denies all requests for a moment after it starts
  */
 export function follow(
   parts: { requests: Requests; clock: Clock; random: Random },

@@ -17,15 +17,15 @@ import type { Change } from './views.ts';
 
 const TICK_MS = 1_000;
 /**
- * An idle watch and a dead connection look the same, so the server ends each watch after this time, and the next one proves
- * that the server responds. `keepConnected` would back off from watches that last 5 s or less.
+ * The server-side timeout of each watch. An idle watch looks like a dead connection, so reopening it regularly proves
+ * that the server responds. It must exceed 5 s, or `keepConnected` would back off.
  */
 const WATCH_SECONDS = 6;
 /** How long a new watch, or the confirmation of a missing renewal, may take before the view counts as stale. */
 const GRACE_MS = 4_000;
 const MAX_READS_PER_TICK = 50;
 
-/** Makes `CollectionWatch` list again. */
+/** A synthetic 410 response that makes `CollectionWatch` relist. */
 const EXPIRED: Refused = {
   kind: 'refused',
   status: GONE,
@@ -45,7 +45,7 @@ export interface LiveViewListener {
   /** Called with Leases that were listed or written, before their changes are reported. */
   received?(facts: readonly Facts[]): void;
   changed(change: Change): void;
-  /** Called with all Leases, at first and whenever changes may have been missed. The view is current then. */
+  /** Called with all Leases after the initial list and after every relist. The view is then up to date. */
   listed(listed: Listed): void;
   /** A Lease was written or deleted. */
   touched?(facts: Facts): void;
@@ -57,8 +57,9 @@ export interface LiveViewListener {
 }
 
 /**
- * Follows Leases for people who watch them. A renewal that does not arrive may be the fault of our own connection, so the view
- * shows a process as silent or overdue only after a direct read of its Lease has confirmed that.
+ * A continuously updated view of Leases, for `leasehold watch` and the dashboard. A missing renewal may be caused by
+ * this process's own connection, so the view shows a process as silent or overdue only after a direct read of its Lease
+ * has confirmed it.
  */
 export class LiveView {
   readonly #deps: Deps;
@@ -68,7 +69,10 @@ export class LiveView {
   readonly #heartbeats = new Heartbeats();
   /** Since when each heartbeat has awaited its confirmation, by `clock.now()`. */
   #pending = new Map<Heartbeat, number>();
-  /** The server's clock minus `clock.now()`. It errs on the early side, as the `Date` header has whole seconds. */
+  /**
+   * The server's clock minus `clock.now()`. It may be up to a second too small, because the `Date` header has whole
+   * seconds.
+   */
   #offset: number;
   /** When the server last responded to a list or a watch, by `clock.now()`. Undefined before the first list. */
   #contactAt: number | undefined;
@@ -91,14 +95,17 @@ export class LiveView {
     return this.#deps.clock.now() + this.#offset;
   }
 
-  /** By the server's clock. Undefined while the view is current. */
+  /** Since when the view has been stale, by the server's clock. Undefined while the view is up to date. */
   get staleSince(): number | undefined {
     return this.#staleSince;
   }
 
-  /** The Leases at the latest time for which they are confirmed. That is the present, unless a confirmation is pending. */
+  /**
+   * A snapshot at the latest time for which the Leases are confirmed. That is the current time, unless a confirmation
+   * is pending.
+   */
   snapshot(): Snapshot {
-    // After a sleep, a caller may come before the tick that finds the view stale.
+    // After the machine wakes from sleep, this may be called before the next tick marks the view as stale.
     const limit = (this.#contactAt ?? Infinity) + WATCH_SECONDS * 1_000 + GRACE_MS + this.#offset;
     const at = this.#staleSince ?? Math.min(this.serverTime, limit);
     return new Snapshot(this.#tracker.known, this.#heartbeats.confirmedUntil(at));
@@ -203,7 +210,7 @@ export class LiveView {
     if (now - contactAt > WATCH_SECONDS * 1_000 + GRACE_MS) {
       this.#reconnect('the connection has gone silent', contactAt);
     } else if ([...this.#pending.values()].some((since) => now - since >= GRACE_MS)) {
-      // Another watch from the same version might be behind as well.
+      // Relist, because another watch from the same resourceVersion might lag as well.
       this.#needsList = true;
       this.#reconnect('a missing renewal could not be confirmed', contactAt);
     } else {
@@ -215,7 +222,7 @@ export class LiveView {
   #reconnect(reason: string, contactAt: number): void {
     const error = new Error(reason);
     this.#staleSince = contactAt + this.#offset;
-    // The end of an open watch reports the failure.
+    // If a watch is open, dropping it reports the failure.
     if (this.#dropWatch) this.#dropWatch(error);
     else this.#markStale(unanswered(error));
   }
@@ -236,9 +243,12 @@ export class LiveView {
     if (due.length > 0 && this.#staleSince === undefined) this.#reportOverdue();
   }
 
-  /** Reads by a list with a field selector, as people who may watch need not have the verb `get`. */
+  /**
+   * Reads one Lease by a list with a field selector, because a user who may list and watch does not necessarily have
+   * the verb `get`.
+   */
   async #read({ namespace, lease }: Facts, signal: AbortSignal): Promise<void> {
-    // The read happens after this time, however late the response arrives.
+    // The server performs the read after this time, no matter how late the response arrives.
     const sentAt = this.serverTime;
     const outcome = await this.#deps.requests.request<{ readonly items?: readonly Lease[] }>({
       method: 'GET',
@@ -250,7 +260,7 @@ export class LiveView {
     if (outcome.kind !== 'done') return;
     const facts = unlessThrown(() => outcome.body.items?.map((one) => factsOf(asLease(one))));
     const { serverTime = sentAt } = outcome;
-    // Our clock may have run faster than the server's since the last list.
+    // The local clock may have run faster than the server's since the last list.
     if (serverTime + 1_000 < sentAt) this.#offset = serverTime - this.#deps.clock.now();
     for (const one of facts ?? []) this.#heartbeats.read(one, Math.min(sentAt, serverTime));
   }

@@ -36,7 +36,7 @@ export function scheduleView(facts: ScheduleFacts, snapshot: Snapshot) {
   } as const;
 }
 
-/** Who has paused the job, since when and why. */
+/** Whether the job is paused, and by whom, since when and why. */
 export function pauseView(job: Pick<ScheduleFacts, 'pausing'>) {
   const paused = isPaused(job);
   const { since, by, reason } = (paused && job.pausing) || {};
@@ -90,7 +90,7 @@ function lastView(last: LastRun, snapshot: Snapshot) {
   };
 }
 
-/** Undefined also if somebody has edited the plan so that it has no next tick. */
+/** The time of the next tick. Undefined if there is no plan, or if a manually edited plan has no next tick. */
 function nextTick({ plan }: ScheduleFacts, at: number): number | undefined {
   if (!plan || (plan.every ?? 1) <= 0) return undefined;
   const next = unlessThrown(() => ticksOf(plan).next(at)) ?? Infinity;

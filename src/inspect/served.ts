@@ -5,18 +5,21 @@ import { Snapshot } from './snapshot.ts';
 import type { LockServer } from '../lock-server/client/lock-server.ts';
 import type { ToldEntry, ToldList, ToldLock } from '../lock-server/server/questions.ts';
 
-/** Where a lock of a lock server is. */
+/** Identifies a lock server. */
 export interface Place {
   readonly namespace: string;
   readonly server: string;
 }
 
-/** Undefined if nobody holds the lock or waits for it. */
+/** Queries one lock. Returns undefined if it has no holders and no waiters. */
 export async function findServed(server: LockServer, name: string): Promise<ToldLock | undefined> {
   return (await server.query({ what: 'lock', name }, name)).lock ?? undefined;
 }
 
-/** The first locks of these partitions by name, how many there are in all, and the partitions that recover. */
+/**
+ * Returns the first `max` locks of these partitions sorted by name, the total number of locks, and the recovering
+ * partitions.
+ */
 export async function listServed(
   server: LockServer,
   partitions: readonly number[],
@@ -31,7 +34,7 @@ export async function listServed(
   };
 }
 
-/** The first locks of a partition by name, at least `most` if there are so many. */
+/** Pages through the locks of a partition in name order, until it has at least `max` locks or all of them. */
 async function locksIn(server: LockServer, partition: number, most: number): Promise<ToldList> {
   const locks = new Map<string, ToldLock>();
   for (let after = ''; ;) {
@@ -47,8 +50,8 @@ export function entriesOf({ holders, queue }: ToldLock): ToldEntry[] {
 }
 
 /**
- * Of the sessions that these locks name and a later list lacks, those that have left the locks meanwhile: they ended in order,
- * and must not be shown as dead. Queries the server once for each lock with a missing session.
+ * Finds sessions that appear in these locks but not in the later list of sessions, and have since left the locks. They
+ * shut down gracefully and must not be shown as dead. Queries the server once for each lock with a missing session.
  */
 export async function endedMeanwhile(
   server: LockServer,
@@ -63,7 +66,7 @@ export async function endedMeanwhile(
   return suspect.flatMap(missingIn).filter((session) => !dead.has(session));
 }
 
-/** These locks, together with the sessions of their namespace. */
+/** Builds a snapshot of these locks and the sessions of their namespace. */
 export function snapshotOfServed(
   told: readonly ToldLock[],
   place: Place,
@@ -74,7 +77,10 @@ export function snapshotOfServed(
   return { snapshot: new Snapshot([...sessions.values(), ...locks], at), locks };
 }
 
-/** What a lock server tells of a lock, in the form that locks in Leases have, so that people see both alike. */
+/**
+ * Converts a lock reported by a lock server to the form of a lock in a Lease, so that both are displayed in the same
+ * way.
+ */
 export function factsOfServed(
   told: ToldLock,
   { namespace, server }: Place,
@@ -117,12 +123,12 @@ export function factsOfServed(
   };
 }
 
-/** The id of an attempt, as events and logs of its process have it. */
+/** The id of an attempt, in the format used by the events and logs of its process. */
 export function attemptOf({ session, id }: Pick<ToldEntry, 'session' | 'id'>): string {
   return `${session.slice(session.lastIndexOf('-') + 1)}.${String(id)}`;
 }
 
-/** What a lock server knows an entry by. The inverse of {@link attemptOf}. */
+/** The key under which a lock server stores an entry. The inverse of {@link attemptOf}. */
 export function keyOf({
   session,
   id,
@@ -130,7 +136,10 @@ export function keyOf({
   return { session, id: Number(id.slice(id.lastIndexOf('.') + 1)) };
 }
 
-/** Stands for a session that may not be read: its server knows that it lives, and nothing else. */
+/**
+ * A placeholder for a session whose Lease cannot be read. It is shown as live, which is all that the lock server knows
+ * about it.
+ */
 export function unreadSession(name: string, namespace: string, at: number): SessionFacts {
   const holderIdentity = name.slice(0, name.lastIndexOf('-'));
   return factsOf({
@@ -139,7 +148,7 @@ export function unreadSession(name: string, namespace: string, at: number): Sess
   }) as SessionFacts;
 }
 
-/** For programs: a lock of a lock server has no Lease. */
+/** For JSON output: sets `lease` to null for a lock on a lock server, which has no Lease. */
 export function withoutLease<One extends { readonly lease: string }>(
   one: One,
 ): Omit<One, 'lease'> & { readonly lease: string | null } {

@@ -4,11 +4,11 @@ import { membersOf, serviceNames } from '../lock-server/server/service-names.ts'
 import type { Facts, ServerFacts } from './facts.ts';
 import type { Snapshot } from './snapshot.ts';
 
-/** The locks by which the processes of lock servers divide their work among themselves. */
+/** The set of internal locks that lock servers use for membership and partition ownership. */
 export class ServerParts {
   readonly #leases = new Set<string>();
 
-  /** Learns of lock servers among these. */
+  /** Adds the internal locks of every lock server in `all`. */
   see(all: Iterable<Facts>): void {
     for (const { kind, namespace, name } of all) {
       if (kind !== 'server') continue;
@@ -28,7 +28,7 @@ function shardsOf(server: string): readonly string[] {
   return Array.from({ length: PARTITIONS }, (_, number) => `${shards}.shard-${String(number)}`);
 }
 
-/** Who serves, as the locks of the server's processes tell. */
+/** The members of a lock server and the partitions that each one owns, derived from the server's internal locks. */
 export function serverView({ namespace, name, lease }: ServerFacts, snapshot: Snapshot) {
   const holdersIn = (lock: string) => {
     const facts = snapshot.lockNamed(namespace, lock);

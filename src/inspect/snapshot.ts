@@ -18,18 +18,18 @@ import { scheduleView } from './schedule-view.ts';
 import { ServerParts, serverView } from './server-view.ts';
 import type { EntryView, LeaseNames, LockState, SessionState, View } from './views.ts';
 
-/** The state of a lock is the worst state of its holders. */
+/** Holder states, worst first. The state of a lock is the worst state among its holders. */
 const WORST: readonly LockState[] = ['void', 'blank', 'missing', 'overdue'];
 
 interface Roles {
-  /** Names of locks, each one once. */
+  /** The names of the locks that the session holds. */
   readonly holds: Set<string>;
   readonly waitsFor: Set<string>;
 }
 
 /**
- * All Leases at one moment, combined with their sessions. Its views are what `leasehold ls` and `leasehold describe` show,
- * and their JSON. Its format is stable, so rename and retype no field: `docs/cli-json.md` explains each of them.
+ * All Leases at one moment, joined with their sessions. `leasehold ls` and `leasehold describe` display its views and
+ * print them as JSON. That format is stable (see `docs/cli-json.md`), so do not rename a field or change its type.
  */
 export class Snapshot {
   readonly facts: readonly Facts[];
@@ -51,7 +51,7 @@ export class Snapshot {
     }
   }
 
-  /** What people see of it: the method with the name of its kind tells that. */
+  /** Builds the view of a Lease by calling the method that is named after its kind. */
   view<One extends Facts>(facts: One): ReturnType<Snapshot[One['kind']]> {
     const methods = this as unknown as Record<Facts['kind'], (facts: Facts) => unknown>;
     return methods[facts.kind](facts) as ReturnType<Snapshot[One['kind']]>;
@@ -61,20 +61,20 @@ export class Snapshot {
     for (const one of facts) yield this.view(one);
   }
 
-  /** Without the locks by which lock servers divide their work among themselves. */
+  /** Filters out the internal locks that lock servers use for membership and partition ownership. */
   withoutParts<One extends Facts>(facts: readonly One[]): readonly One[] {
     const parts = new ServerParts();
     parts.see(this.facts);
     return facts.filter((one) => !parts.has(one));
   }
 
-  /** The session that the entry names, if it exists. */
+  /** The session that the entry refers to, if it exists with the same uid. */
   sessionOf(namespace: string, entry: Entry): SessionFacts | undefined {
     const session = this.sessionNamed(namespace, entry.session);
     return session?.uid === entry.sessionUid ? session : undefined;
   }
 
-  /** @param lease - the name of its Lease */
+  /** @param lease - the name of the session's Lease */
   sessionNamed(namespace: string, lease: string): SessionFacts | undefined {
     return this.#sessions.get(keyOf(namespace, lease));
   }
@@ -83,7 +83,7 @@ export class Snapshot {
     return this.#stateOf(session, session.ttlSeconds) === 'live';
   }
 
-  /** The lock that applications call so. */
+  /** Finds a lock by the name that applications use. */
   lockNamed(namespace: string, name: string): LockFacts | undefined {
     return this.#locks.get(keyOf(namespace, leaseName(name).lease));
   }
@@ -91,7 +91,7 @@ export class Snapshot {
   lock(facts: LockFacts) {
     const { namespace, unreadableHolders, unreadableQueue, served } = facts;
     const holders = facts.holders.map((entry) => {
-      // With several holders, the Lease says only when the last one got the lock.
+      // With several holders, `grantedAt` applies only to the latest one, so it is not used.
       const alone = facts.holders.length === 1 ? facts.grantedAt : undefined;
       const since = entry.since ?? alone;
       return {
@@ -115,13 +115,13 @@ export class Snapshot {
       longestWaitSeconds: waits.length === 0 ? null : Math.max(...waits),
       unreadableHolders,
       unreadableQueue,
-      /** Of `unreadableHolders`, those whose session exists. */
+      /** The probable sessions of the `unreadableHolders`, where one was found. */
       probableHolders: unreadableHolders.flatMap((id) => this.#probableHolder(namespace, id)),
       ...(served && { server: served.server, holding: served.holding, waiting: served.waiting }),
     } as const;
   }
 
-  /** The session that an unreadable holder belongs to, as far as the id of its attempt tells. */
+  /** Guesses the session of an unreadable holder from its attempt id. */
   #probableHolder(namespace: string, attempt: string) {
     const all = [...this.#sessions.values()].filter((one) => one.namespace === namespace);
     const session = sessionOfAttempt(attempt, all);
@@ -274,24 +274,27 @@ export class Snapshot {
     return left === null || left < 0 ? 'overdue' : 'live';
   }
 
-  /** Seconds left of the TTL. Both times that it compares are whole seconds. */
+  /** The remaining TTL in seconds. Both timestamps that it compares are whole seconds. */
   #left(session: SessionFacts, ttl: number): number | null {
     const age = this.age(session.renewedAt);
     return age === null ? null : ttl - age;
   }
 
-  /** A session is renewed every third of its TTL, so after half of it at least one renewal has failed. */
+  /**
+   * Seconds since the last renewal, if the session has missed one but is not yet overdue. A session is renewed every
+   * third of its TTL, so after half the TTL at least one renewal has failed.
+   */
   #silence(session: SessionFacts, ttl: number): number | null {
     const age = this.age(session.renewedAt);
     return age !== null && age > ttl / 2 && age <= ttl ? age : null;
   }
 
-  /** Whole seconds since then. */
+  /** The whole seconds that have passed between `since` and the snapshot. */
   age(since: number): number;
   age(since: number | undefined): number | null;
   age(since: number | undefined): number | null {
     if (since === undefined) return null;
-    // Not negative, although the other machine's clock may be ahead.
+    // Clamp to zero, because the writer's clock may be ahead.
     return Math.max(0, Math.floor((this.at - since) / 1_000));
   }
 
@@ -329,14 +332,14 @@ function permitsOf(facts: LockFacts) {
   if (stated === undefined) return null;
   return {
     held: served?.weight ?? weightOf(holders),
-    /** After it was lowered, more may be in use. */
+    /** After the limit was lowered, `held` may exceed it. */
     limit: limitOf({ of: stated }, resized),
     stated,
     resized: resized?.stated === stated,
   };
 }
 
-/** In the order of the JSON output. */
+/** Picks the name fields, in the order in which the JSON output has them. */
 export function namesOf({ namespace, name, lease }: LeaseNames): LeaseNames {
   return { namespace, name, lease };
 }

@@ -13,9 +13,9 @@ import { factsOfServed } from './served.ts';
 import { Snapshot } from './snapshot.ts';
 import type { EntryView, View } from './views.ts';
 
-/** Requests at a time, so that others of this process need not wait for them. */
+/** Limits concurrent requests, so that they do not delay other requests of this process. */
 const AT_ONCE = 8;
-/** As many as a lock server tells of. The session of each costs a request. */
+/** The same limit as a lock server's. Each reported waiter costs one request for its session. */
 const MOST_WAITERS = 100;
 
 const UNKNOWN: StatusEntry = {
@@ -37,14 +37,14 @@ interface ReadingParts {
 
 interface Look {
   readonly facts: Facts;
-  /** Of the Leases that it names. */
+  /** The Leases that `facts` refers to, such as the sessions of its holders. */
   readonly around: readonly Facts[];
-  /** The same as long as nobody changes what was looked at. */
+  /** Changes whenever the object changes. */
   readonly version: string | undefined;
 }
 
 /**
- * Reads for `status()`: one thing and the Leases that it names, each by a GET.
+ * Implements `status()`: reads one object and the Leases that it refers to, with one GET each.
  *
  * @param closing - aborts when the client closes
  */
@@ -87,7 +87,10 @@ export function statusReader(parts: ReadingParts, closing: AbortSignal): StatusR
   };
 }
 
-/** A holder may release and end between two reads, and would look dead. So look again until nothing has changed. */
+/**
+ * A holder may release the lock and end its session between two reads, and would then look dead. In that case, read
+ * again until the lock is unchanged.
+ */
 async function settled(open: () => Leases, look: (leases: Leases) => Promise<Look>) {
   let before: Look['version'] | null = null;
   for (;;) {
@@ -100,12 +103,15 @@ async function settled(open: () => Leases, look: (leases: Leases) => Promise<Loo
   }
 }
 
-/** Refuses a Lease that belongs to something else than the one that nobody uses. */
+/**
+ * Rejects a Lease whose kind differs from that of `free`, the unused form of the expected object. Returns `free` if
+ * there is no Lease.
+ */
 function checkKind(facts: Facts | undefined, free: Facts): Facts {
   if (!facts) return free;
   const [is, wanted] = [kindOf(facts), kindOf(free)];
   if (is === wanted || (facts.kind === free.kind && is === undefined)) return facts;
-  // Somebody has made the Lease of an election before its first leader.
+  // The Lease of an election may have been created empty, before its first leader.
   if (wanted === 'election' && facts.kind === 'other' && facts.description === 'empty') return free;
   throw new LeaseholdError(
     'FOREIGN_LEASE',
@@ -113,12 +119,12 @@ function checkKind(facts: Facts | undefined, free: Facts): Facts {
   );
 }
 
-/** Undefined for a state that cannot be read. */
+/** The kind of the object. Undefined for a state Lease that cannot be parsed. */
 function kindOf(facts: Facts): string | undefined {
   return facts.kind === 'state' ? facts.what : facts.kind;
 }
 
-/** The Leases that one look reads. */
+/** Reads the Leases for one status snapshot. */
 class Leases {
   readonly #parts: ReadingParts;
   readonly #signal: AbortSignal;
@@ -129,12 +135,12 @@ class Leases {
     this.#signal = signal;
   }
 
-  /** The server's clock at its first answer: milliseconds since the epoch. */
+  /** The server's clock at its first response, in milliseconds since the epoch. */
   get at(): number {
     return this.#serverTime ?? this.#parts.clock.wall();
   }
 
-  /** @throws LeaseholdError if it cannot be read */
+  /** @throws LeaseholdError if the request fails */
   async read(name: string): Promise<{ facts: Facts; version: string | undefined } | undefined> {
     const answer = await this.#parts.api.get(name, { signal: this.#signal });
     const found = foundBy(answer, `Lease ${name}`);
@@ -143,7 +149,7 @@ class Leases {
     return { facts: factsOf(found.body), version: found.body.metadata.resourceVersion };
   }
 
-  /** Sessions, and the list of an election's candidates. */
+  /** Reads the Leases that `facts` refers to: sessions, and the candidate list of an election. */
   async namedBy(facts: Facts): Promise<readonly Facts[]> {
     switch (facts.kind) {
       case 'lock':
@@ -162,7 +168,7 @@ class Leases {
   }
 
   async sessionsOf(entries: readonly { readonly session: string }[]): Promise<SessionFacts[]> {
-    // An entry of a newer version may name none.
+    // An entry written by a newer version may have no session name.
     const names = new Set(entries.flatMap(({ session }) => session || []));
     const found = await mapSome([...names], AT_ONCE, (name) => this.read(name));
     return found.flatMap((one) => (one?.facts.kind === 'session' ? [one.facts] : []));
@@ -170,7 +176,7 @@ class Leases {
 }
 
 /**
- * What `leasehold describe` shows, in one form for everything that can be held.
+ * Converts a view of `leasehold describe` to the `Status` format, which is the same for all primitives.
  *
  * @param at - the server's clock: milliseconds since the epoch
  */

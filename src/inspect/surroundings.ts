@@ -5,8 +5,8 @@ import type { Transport } from '../kube/transport/transport.ts';
 import type { SessionFacts } from './facts.ts';
 
 /**
- * Reads what is known about a Lease besides the Leases, if that is permitted. It gives up after a
- * moment, as somebody on call should not have to wait for it.
+ * Reads the Events and Pods related to a Lease, if permitted. These reads are optional, so they have a short timeout
+ * and do not keep the user waiting.
  */
 
 const DEADLINE_MS = 3_000;
@@ -14,10 +14,7 @@ const MOST_EVENTS = 100;
 
 type KubernetesEvent = Wire<CoreV1Event>;
 
-/**
- * The Events about a Lease, in order of time. Undefined if they cannot be read. Sends one
- * GET; needs `list` on events.
- */
+/** The Events about a Lease, oldest first. Undefined if they cannot be read. Sends one GET; needs `list` on events. */
 export async function eventsOf(transport: Transport, namespace: string, lease: string) {
   const outcome = await transport.request<{ readonly items?: readonly KubernetesEvent[] }>({
     method: 'GET',
@@ -47,7 +44,7 @@ function eventView(event: KubernetesEvent) {
   };
 }
 
-/** False also if the user may not read the namespace. Sends one GET. */
+/** Whether the namespace does not exist. Returns false if the user may not read it. Sends one GET. */
 export async function isNamespaceMissing(transport: Transport, name: string): Promise<boolean> {
   const path = `/api/v1/namespaces/${name}`;
   return isMissing(await transport.request({ method: 'GET', path, deadline: DEADLINE_MS }));
@@ -61,7 +58,7 @@ export interface PodNow {
   readonly startedAt: ReadonlyMap<string, number>;
 }
 
-/** Those Pods that can be read. Sends one GET for each; needs `get` on pods. */
+/** Reads these Pods, and omits those that cannot be read. Sends one GET for each; needs `get` on pods. */
 export async function podsNow(
   transport: Transport,
   namespace: string,
@@ -86,10 +83,10 @@ export async function podsNow(
   return pods;
 }
 
-/** Clocks of nodes and API servers may differ. */
+/** Tolerance for clock skew between nodes and API servers. */
 const CLOCKS_AGREE_MS = 2_000;
 
-/** Whether the process of this session has ended, as its container was started again since. */
+/** Whether the session's container has restarted since the session began, which proves that its process has exited. */
 export function hasRestarted(
   { startedAt: began, container }: Pick<SessionFacts, 'startedAt' | 'container'>,
   { startedAt }: PodNow,
@@ -99,7 +96,7 @@ export function hasRestarted(
   return all.length > 0 && all.every((moment) => moment > began + CLOCKS_AGREE_MS);
 }
 
-/** Those of these sessions whose process has ended, as far as their Pods can be read. */
+/** The names of the sessions whose container has restarted. Sessions whose Pod cannot be read are omitted. */
 export async function restartedOf(
   transport: Transport,
   sessions: readonly SessionFacts[],

@@ -18,8 +18,8 @@ export interface LeaseNames {
 export type SessionState = 'live' | 'overdue' | 'blank' | 'missing';
 
 /**
- * `held`: the holder lives. `unreadable`: the entry of a holder cannot be read, which blocks the lock. `void`: the
- * owner disowns the hold. `free`: nobody holds it. Otherwise the worst state of the holders' sessions.
+ * `held`: the holder is alive. `unreadable`: the entry of a holder cannot be parsed, which blocks the lock. `void`: the
+ * holder has abandoned its attempt. `free`: there is no holder. Otherwise the worst state of the holders' sessions.
  */
 export type LockState = 'held' | 'free' | 'overdue' | 'blank' | 'missing' | 'void' | 'unreadable';
 
@@ -48,7 +48,7 @@ export type DeadlockMemberView = DeadlockView['members'][number];
  */
 export interface Change extends LeaseNames {
   readonly kind: 'Change';
-  /** When this process saw it: RFC 3339. */
+  /** When this process observed the change, in RFC 3339 format. */
   readonly time: string;
   readonly type: ChangeType;
   readonly attempt: string | null;
@@ -57,23 +57,23 @@ export interface Change extends LeaseNames {
   /** The process of that session, or the leader. */
   readonly process: string | null;
   readonly from: string | null;
-  /** Place in the queue, from 1. */
+  /** The position in the queue, starting at 1. */
   readonly position: number | null;
   readonly waitedSeconds: number | null;
-  /** How long it held the lock, led or lived. */
+  /** The duration of the hold, the term or the session. */
   readonly heldSeconds: number | null;
   readonly fence: string | null;
   /** `exclusive`, `shared` (a reader) or `permit`. */
   readonly mode: string | null;
-  /** Number of permits of the entry; for `resized` the new number of the semaphore. */
+  /** The number of permits of the entry. For `resized`, the semaphore's new limit. */
   readonly permits: number | null;
   readonly metadata: Metadata | null;
   readonly reason: string | null;
 }
 
 /**
- * `lost`: the session of a holder was revoked or deleted before it released the lock. `dropped`: the same for a
- * waiter. `overdue`: no renewal of a session or leader was seen for its TTL. `renewed`: one came later.
+ * `lost`: the session of a holder was revoked or deleted before it released the lock. `dropped`: the same for a waiter.
+ * `overdue`: no renewal of a session or leader was seen for its TTL. `renewed`: a renewal arrived after `overdue`.
  */
 export type ChangeType =
   | 'acquired'

@@ -17,7 +17,10 @@ import { say } from '../../cli-runtime/stderr.ts';
 const DEADLINE_MS = 3_000;
 const MOST = 3;
 
-/** A mistyped namespace looks like an empty one. Says nothing to a user who may not read the namespace. */
+/**
+ * Prints a hint if the namespace does not exist, because a mistyped namespace looks like an empty one. Prints nothing
+ * if the user may not read the namespace.
+ */
 export async function sayIfMissing(
   { transport }: Pick<Cluster, 'transport'>,
   namespace: string | undefined,
@@ -26,7 +29,7 @@ export async function sayIfMissing(
   say(`namespace ${namespace} does not exist: check -n and the context`);
 }
 
-/** Suggests similar names of this kind in the namespace. Says nothing to a user who may not list Leases. */
+/** Suggests similar names of this kind in the namespace. Prints nothing if the user may not list Leases. */
 export async function sayNearNames(
   name: string,
   kind: Facts['kind'],
@@ -42,10 +45,10 @@ export async function sayNearNames(
 }
 
 /**
- * Says which other namespaces have a Lease of the name that was not found. Says nothing to a user who may not list Leases of
- * all namespaces. Sends one GET.
+ * Prints the other namespaces that have a Lease with the name that was not found. Prints nothing if the user may not
+ * list Leases in all namespaces. Sends one GET.
  *
- * @param words - the command without the flags of the cluster: the second word is the name
+ * @param words - the command without connection flags; the second word is the name
  */
 export async function sayOtherNamespaces(
   words: readonly string[],
@@ -69,11 +72,11 @@ export async function sayOtherNamespaces(
 }
 
 /**
- * Says where else a lock may be that was not found: in another namespace, on a lock server of this one, and in a Lease if a
- * server was asked. Says nothing of lock servers to a user who may not list Leases.
+ * Prints where else a lock that was not found may be: in another namespace, on a lock server in this namespace, or in a
+ * Lease if `--server` was given. Lock servers are suggested only if the user may list Leases.
  *
- * @param words - the command without the flags of the cluster, such as `describe order-17`
- * @param known - Leases that were listed already
+ * @param words - the command without connection flags, such as `describe order-17`
+ * @param known - Leases that the caller has already listed
  */
 export async function sayElsewhere(
   words: readonly string[],
@@ -98,7 +101,7 @@ export async function sayElsewhere(
   );
 }
 
-/** None if they cannot be listed. */
+/** Returns an empty array if the Leases cannot be listed. */
 async function leasesIn(
   { transport, clock, namespace }: Pick<Cluster, 'transport' | 'clock' | 'namespace'>,
   selector?: string,

@@ -30,7 +30,7 @@ import { mayHoldFor, partyText, seconds } from './session-text.ts';
 import { say } from '../../cli-runtime/stderr.ts';
 import type { Locks, Loser } from './with-locks.ts';
 
-/** Locks in Leases, and what else is in Leases. */
+/** The backend for locks that are stored in Leases. It also covers elections, sessions and all other Leases. */
 export function leaseLocks(cluster: Cluster, flags: ClusterFlags): Locks {
   const { transport, clock } = cluster;
   return {

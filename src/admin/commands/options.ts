@@ -7,11 +7,11 @@ export interface RepairFlags extends ClusterFlags {
   readonly yes?: true;
   readonly dryRun?: true;
   readonly output?: 'json';
-  /** Set by the dashboard, which asks in a dialog instead of in the terminal. */
+  /** Set by the dashboard, which confirms in a dialog instead of in the terminal. */
   readonly dialog?: (work: RepairWork) => Promise<number>;
 }
 
-/** In addition to those of all commands. */
+/** Exit codes of all repair commands, in addition to the common ones. */
 const EXIT_CODES: readonly Meaning[] = [
   ['66', 'there is no Lease with this name'],
   ['73', 'the Lease or the namespace cannot be used: it belongs to another program, or is missing'],
@@ -19,10 +19,10 @@ const EXIT_CODES: readonly Meaning[] = [
 ];
 
 /**
- * Adds what all commands that repair something have.
+ * Adds the options, help text and action that all repair commands share.
  *
- * @param exitCodes - that only this one has
- * @param load - imports what the command runs, which returns the exit code
+ * @param exitCodes - exit codes specific to this command
+ * @param load - lazily imports the command's handler, which returns the exit code
  */
 export function addRepair(
   command: Command,

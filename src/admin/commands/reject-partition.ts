@@ -9,8 +9,9 @@ const DEADLINE_MS = 3_000;
 const PART = /^(.+)\.server\.(?:members|shard-\d+)$/s;
 
 /**
- * Refuses a lock by which the processes of a lock server divide their work: who takes it stops the server. Sends one GET if
- * the name is such a name. If that fails, others will say why.
+ * Rejects the internal locks that lock servers use to distribute partitions, because taking one would stop the server.
+ * Sends one GET if the name matches their pattern. A failure of that GET is ignored: the command's next request reports
+ * the error.
  *
  * @throws LeaseholdError `FOREIGN_LEASE`
  */
@@ -25,7 +26,7 @@ export async function refusePart(api: Pick<LeaseApi, 'get'>, lock: string): Prom
   );
 }
 
-/** The same for a command that has no access to Leases yet. */
+/** Runs the check above for a command that has not opened the cluster yet. */
 export async function refusePartIn(flags: ClusterFlags, lock: string): Promise<void> {
   const { transport, namespace } = await openCluster(flags);
   try {

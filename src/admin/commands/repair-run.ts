@@ -23,13 +23,13 @@ import { wrapped } from '../../cli-runtime/output/wrapped.ts';
 import type { RepairFlags } from './options.ts';
 
 const DEADLINE_MS = 5_000;
-/** Fits into every terminal. */
+/** The output width, chosen to fit into an 80-column terminal. */
 const COLUMNS = 79;
 
-/** What a repair does, or has done, for `-o json`. */
+/** The plan or outcome of a repair, as printed by `-o json`. */
 type Result = Readonly<Record<string, unknown>>;
 
-/** One run of a command that repairs something. It shows the situation, asks, acts, and reports the result. */
+/** One run of a repair command: it shows the current state, prompts for confirmation, acts, and reports the result. */
 export class RepairRun {
   readonly cluster: Cluster;
   readonly namespace: string;
@@ -48,25 +48,25 @@ export class RepairRun {
     this.#flags = flags;
   }
 
-  /** Sets what each report contains: its kind, and what the user saw. */
+  /** Sets the fields that every JSON report contains: its kind, and the state that was shown to the user. */
   about(kind: string, shown: Result): void {
     this.#shown = { kind, namespace: this.namespace, ...shown };
   }
 
-  /** Prints a line for people: on stderr if stdout is JSON. */
+  /** Prints a human-readable line. It goes to stderr if stdout is used for JSON. */
   line(text = ''): void {
     (this.#isJson ? process.stderr : process.stdout).write(`${printable(toType(text))}\n`);
   }
 
-  /** Prints why nothing, or not everything, was done. */
+  /** Prints to stderr why the repair was skipped or is incomplete. */
   complain(text: string): void {
     say(printable(text));
   }
 
   /**
-   * Says that there is nothing to repair, which names are similar, and which other namespaces have that name.
+   * Reports that the object was not found, and suggests similar names and other namespaces that have this name.
    *
-   * @param words - the command without the flags of the cluster
+   * @param words - the command without connection flags
    */
   async notFound(
     text: string,
@@ -79,14 +79,14 @@ export class RepairRun {
     return EXIT.noSuchName;
   }
 
-  /** Says and reports why nothing was changed, as the state was not what the user saw. */
+  /** Reports that nothing was changed, because the state changed after it was shown to the user. */
   async unchanged(why: string, result: Result): Promise<number> {
     this.complain(`nothing was changed: ${why}`);
     await this.report(result);
     return EXIT.unchanged;
   }
 
-  /** Prints names and values in two columns. Adds the cluster, as the user may have several. */
+  /** Prints names and values in two columns. Adds a row for the cluster, because the user may have several. */
   facts(facts: readonly (readonly [name: string, text: string])[]): void {
     const rows = [...facts, ['cluster', this.cluster.access.source] as const];
     const width = Math.max(...rows.map(([name]) => name.length));
@@ -98,16 +98,16 @@ export class RepairRun {
     this.line();
   }
 
-  /** Prints what the user should consider before answering. */
+  /** Prints a wrapped paragraph, such as a warning that the user should read before confirming. */
   paragraph(text: string): void {
     for (const line of wrapped(text, COLUMNS)) this.line(line);
     this.line();
   }
 
   /**
-   * Asks the user, unless an option has the answer.
+   * Prompts for confirmation, unless `--yes` or `--dry-run` is set.
    *
-   * @returns the exit code if nothing is to be done; undefined if the user approves
+   * @returns the exit code if the command must stop; undefined if the user confirms
    */
   async confirm(question: string): Promise<number | undefined> {
     if (this.#flags.dryRun) {
@@ -124,12 +124,15 @@ export class RepairRun {
     return EXIT.declined;
   }
 
-  /** The reason that the user gives, known after {@link confirm}: a dialog asks for it together with its question. */
+  /**
+   * Returns the user's reason. Call this after {@link confirm}: the dashboard collects the reason in its confirmation
+   * dialog.
+   */
   reason(given: string): string {
     return given;
   }
 
-  /** The API server's name of our user; undefined if it does not tell it. */
+  /** The name under which the API server authenticates the user, or undefined if the server does not report it. */
   async user(): Promise<string | undefined> {
     this.#user ??= await userName(this.cluster.transport);
     return this.#user;
@@ -162,15 +165,15 @@ export class RepairRun {
   }
 }
 
-/** Asks on stderr, as a program may read stdout. Every answer but yes means no. */
+/** Prompts on stderr, because a program may be reading stdout. Any input other than "y" or "yes" counts as no. */
 async function saysYes(question: string): Promise<boolean> {
-  // With `terminal: true`, readline would handle Ctrl-C. It should end the program.
+  // With `terminal: true`, readline would intercept Ctrl-C, which should terminate the program.
   const dialogue = createInterface({
     input: process.stdin,
     output: process.stderr,
     terminal: false,
   });
-  // The end of the input (Ctrl-D) leaves the question unanswered.
+  // At the end of input (Ctrl-D), `question()` does not resolve, so treat that as an empty reply.
   const closed = new Promise<string>((resolve) => dialogue.once('close', () => resolve('')));
   try {
     const answer = await Promise.race([dialogue.question(`${question} [y/N] `), closed]);
@@ -180,20 +183,20 @@ async function saysYes(question: string): Promise<boolean> {
   }
 }
 
-/** Returns the exit code. */
+/** The body of a repair command. Returns the exit code. */
 export type RepairWork = (run: RepairRun) => Promise<number>;
 
-/** Opens the cluster that the flags name and runs `work`. */
+/** Opens the cluster that the flags select and runs `work`. */
 export async function repair(flags: RepairFlags, work: RepairWork): Promise<number> {
   if (flags.dialog) return flags.dialog(work);
-  // If nobody reads stdout, the repair goes on.
+  // The repair continues even if the reader of stdout has closed the pipe.
   process.stdout.on('error', () => undefined);
   try {
     return await work(new RepairRun(await openCluster(flags), flags));
   } catch (error) {
     return exitCodeOfError(error);
   } finally {
-    // Wait until everything is written, as the program exits after this.
+    // Flush stdout, because the program exits after this.
     await print('');
   }
 }

@@ -60,7 +60,7 @@ export async function describe(name: string, flags: DescribeFlags): Promise<numb
   });
 }
 
-/** The Pods whose nodes are shown: those of holders, not of waiters. */
+/** The Pods whose node is shown. Only the Pods of holders are included, not those of waiters. */
 function podsOf(view: View): string[] {
   const holders = view.kind === 'Lock' ? view.holders : view.kind === 'Session' ? [view] : [];
   return holders.flatMap(({ pod }) => pod ?? []);

@@ -11,7 +11,10 @@ import { withLocks, type HeldLock, type ReleaseFlags } from './with-locks.ts';
 const PATIENCE_MS = 5_000;
 const LOOK_EVERY_MS = 250;
 
-/** `leasehold release`: asks the holders, which decide themselves, or takes the lock from one of them. */
+/**
+ * `leasehold release`: requests a voluntary release from the holders (`--ask`), or takes the lock from one holder
+ * (`--force`).
+ */
 export function release(name: string, flags: ReleaseFlags): Promise<number> {
   checkReason(flags.reason ?? '');
   const command = { name: 'release', lock: name, options: [flags.ask ? '--ask' : '--force'] };
@@ -77,7 +80,7 @@ async function ask(
   return 0;
 }
 
-/** Waits for some seconds until those who were asked have released the lock. Returns those that still hold it. */
+/** Waits a few seconds for the `asked` attempts to release the lock. Returns the attempts that still hold it. */
 async function keptBy(
   { workshop: { clock } }: RepairRun,
   lock: HeldLock,
@@ -170,14 +173,14 @@ async function take(
   return 0;
 }
 
-/** @returns the exit code */
+/** Returns the exit code for a lock without a matching holder. Prints hints if the lock does not exist at all. */
 async function notHeld(lock: HeldLock): Promise<number> {
   if (lock.record) return EXIT.unchanged;
   await lock.elsewhere();
   return EXIT.noSuchName;
 }
 
-/** The attempts of all holders, including those that cannot be read. */
+/** The attempt ids of all holders, including holders whose entry cannot be parsed. */
 function idsOf({ holders, unreadableHolders }: NonNullable<HeldLock['record']>): string[] {
   return [...holders.map(({ id }) => id), ...unreadableHolders];
 }

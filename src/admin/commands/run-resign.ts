@@ -23,9 +23,9 @@ export interface ResignFlags extends RepairFlags {
   readonly timeout?: string;
 }
 
-/** How long to wait for the leader: the duration of its Lease, but at least this. */
+/** Lower bound of the default timeout, which is the lease duration. */
 const SHORTEST_TIMEOUT_MS = 5_000;
-/** How long to wait for the next leader. Other candidates give a named one this much time. */
+/** How long to wait for the next leader. The other candidates give the one named by `--to` this much time. */
 const SUCCESSOR_MS = 3_000;
 /** The field manager of leasehold's own writes. */
 const MANAGER = 'leasehold';

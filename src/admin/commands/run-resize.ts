@@ -169,7 +169,7 @@ function changed(name: string, resized: Resizing | undefined): string {
   return `somebody else has changed semaphore ${name} meanwhile: ${now}; check it, and run this again`;
 }
 
-/** Permits in use by all holders, whatever number their programs state. */
+/** The permits in use by all holders, regardless of the total that each holder was configured with. */
 function heldOf({ record }: ShownSemaphore): number {
   return weightOf(record?.holders ?? []);
 }

@@ -19,16 +19,16 @@ export interface RevokeFlags extends RepairFlags {
   readonly now?: true;
 }
 
-/** What the user saw before deciding. */
+/** The state of the session that is shown to the user before the confirmation. */
 interface Shown {
   readonly session: PresentSession;
   readonly name: string;
   readonly uid: string;
-  /** Whether the session was observed for as long as a renewal takes, and has renewed meanwhile. */
+  /** Whether the session was observed for one renewal interval. `renewed` is true if it renewed during that time. */
   readonly isObserved: boolean;
   readonly renewed: boolean;
   readonly isAlive: boolean;
-  /** Names of locks. */
+  /** The names of the locks that the session holds. */
   readonly holds: readonly string[];
   readonly waitsFor: readonly string[];
 }
@@ -50,7 +50,7 @@ export function runRevoke(name: string, flags: RevokeFlags): Promise<number> {
   });
 }
 
-/** Gives the session time to renew, and finds the locks that name it. */
+/** Optionally waits to see whether the session renews, then finds the locks that it holds or waits for. */
 async function look(
   run: RepairRun,
   first: PresentSession,
@@ -107,7 +107,7 @@ async function decide(run: RepairRun, shown: Shown): Promise<number> {
   if (revoked.kind === 'revoked') run.line(`Session ${name} was revoked.`);
   const settled = await settleLocks(run.workshop, run.list, { name, uid });
   for (const lock of settled) run.line(`  ${nameOf(lock.lease)}: ${settledText(name, lock)}`);
-  // Waiters notice a blank session at once, and locks that they have settled are not in our list.
+  // Waiters notice a revoked session immediately. Locks that they have already settled are missing from `settled`.
   const ours = new Set(settled.map(({ lease }) => nameOf(lease)));
   for (const lock of holds) if (!ours.has(lock)) run.line(`  ${lock}: passed on by a waiter`);
   const failed = settled.filter(({ error }) => error !== undefined);
@@ -182,7 +182,7 @@ function settledText(name: string, { held, holders, deleted, error }: SettledLoc
     : 'left as it is: a newer version of leasehold wrote the entry';
 }
 
-/** Deletes a session that has been blank for a TTL, as nobody needs it any more. */
+/** Deletes a session that was revoked more than a TTL ago, because no process needs its Lease any more. */
 async function buryIfOld(run: RepairRun, shown: PresentSession, lease: Lease): Promise<boolean> {
   const isOld = shown.state === 'blank' && (shown.renewedAgo ?? 0) > shown.ttl;
   const deleted = isOld && (await bury(run.workshop, lease));

@@ -42,12 +42,12 @@ import type { Command, Locks, Loser } from './with-locks.ts';
 const DEADLINE_MS = 3_000;
 const SESSIONS = 'leasehold.dev/role=session';
 const WATCH_EVERY_MS = 1_000;
-/** More would flood a terminal. */
+/** The maximum number of locks listed in a terminal. More would flood the screen. */
 const MOST_IN_TERMINAL = 500;
 
 /**
- * Lets `work` use the locks of a lock server. Connects as an application does: with a session of its own.
- * If the servers cannot be reached from here, it names the command to run in a Pod.
+ * Runs `work` on the locks of a lock server. Connects like an application, with its own session. If the servers are
+ * unreachable from here, it prints the equivalent command to run in a Pod.
  *
  * @returns the exit code
  */
@@ -88,7 +88,7 @@ export async function withServer(
   );
   const words = [command, ...(lock === undefined ? [] : [lock]), '--server', name, ...options];
   const inPod = pod && cmd`kubectl exec ${pod} -n ${namespace} -- leasehold ${words}`;
-  // Before the client closes, which takes a moment.
+  // Print this before closing the client, which takes a moment.
   say(printable(unreachable(name, troubles, inPod)));
   return EXIT.unreachable;
 }
@@ -106,7 +106,7 @@ function unreachable(
   return `${name} cannot be reached from here (${why}); from outside of a cluster its Pods often cannot: then run this in a Pod${command}`;
 }
 
-/** @param partitions - parts of the locks for which a server answers */
+/** @param partitions - the partitions that have a reachable server */
 function servedLocks(
   cluster: Cluster,
   flags: ClusterFlags,
@@ -116,7 +116,10 @@ function servedLocks(
   const { transport, clock, namespace } = cluster;
   const printableName = printable(server.name);
   const place = `server ${printableName}`;
-  /** With these begin Events about one lock, as they are all about the Lease of the server. */
+  /**
+   * The prefix of Event messages about one lock. It is needed because all these Events refer to the lock server's
+   * Lease.
+   */
   const about = (name: string): string => `lock ${JSON.stringify(name)}: `;
   const { service } = serviceNames(server.name);
   return {
@@ -269,14 +272,14 @@ async function take(
     result: 'released',
     from: `attempt ${id} (session ${session})`,
     granted: holders.filter((one) => !before.some((other) => other.id === one.id)),
-    // There is no Lease, and the answer is the server's own.
+    // A served lock has no Lease, so `deleted` means that it is free. The server's response confirms the result.
     deleted: lock === null,
     confirmed: true,
     holderAsked: true,
   };
 }
 
-/** These locks, together with the sessions of their holders and waiters. */
+/** Builds a snapshot of these locks and the sessions of their holders and waiters. */
 async function snapshotOf(
   { transport, clock, namespace }: Cluster,
   server: LockServer,
@@ -285,7 +288,7 @@ async function snapshotOf(
   const sessions = new Map<string, SessionFacts>();
   let at = clock.wall();
   try {
-    // After the locks, so that the sessions of all holders are there.
+    // List the sessions after the locks, so that the list includes the session of every holder.
     const scope = { namespace, selector: SESSIONS };
     const listed = await listLeases(transport, clock, scope);
     ({ at } = listed);
@@ -294,7 +297,7 @@ async function snapshotOf(
       sessions.set(session, unreadSession(session, namespace, at));
     }
   } catch (error) {
-    // Applications may not list them.
+    // The Role of an application does not permit listing sessions.
     if (!isLeaseholdError(error, 'FORBIDDEN')) throw error;
     for (const { session } of told.flatMap(entriesOf)) {
       sessions.set(session, unreadSession(session, namespace, at));

@@ -4,13 +4,13 @@ import { isSilent } from '../repair/release-by-force.ts';
 import type { SessionState } from '../../session/session-state.ts';
 import { durationText } from '../../cli-runtime/output/text.ts';
 
-/** The server's times are in seconds. */
+/** The API server's timestamps have a resolution of one second. */
 const RESOLUTION_MS = 1_000;
 
 /**
  * Describes a session in a few words.
  *
- * @param silent - whether it does not renew; judged by its age if undefined
+ * @param silent - whether the session has stopped renewing; by default derived from the age of its last renewal
  */
 export function sessionText(session: SessionState | undefined, silent?: boolean): string {
   switch (session?.state) {
@@ -46,12 +46,12 @@ export function sessionResult(session: SessionState | undefined): object | undef
   };
 }
 
-/** A holder or a waiter. */
+/** Formats a holder or a waiter. */
 export function partyText({ session, id }: Pick<Entry, 'session' | 'id'>): string {
   return `${session} (attempt ${id})`;
 }
 
-/** How much longer a process that is paused or cut off may rely on its locks: milliseconds. */
+/** How many more milliseconds a paused or partitioned process may still consider its locks valid. */
 export function mayHoldFor(session: SessionState): number {
   if (session.state !== 'present') return 0;
   const left = session.ttl * (1 - MARGIN) - (session.renewedAgo ?? 0) + RESOLUTION_MS;

@@ -11,14 +11,14 @@ import type { RepairRun } from './repair-run.ts';
 import { leaseLocks } from './lease-locks.ts';
 import { withServer } from './served-locks.ts';
 
-/** Locks as people see and change them: those in Leases, or those in the memory of one lock server. */
+/** The storage that CLI commands inspect and repair: either Leases or the memory of one lock server. */
 export interface Locks {
   list(flags: ListFlags): Promise<Listed>;
-  /** Finds a lock; in Leases also anything else with this name. If there is none, it says where else that may be. */
+  /** Finds a lock, or in Leases any object with this name. If there is none, it prints where else to search. */
   find(name: string): Promise<Found | undefined>;
-  /** Tells the viewer of all changes until the signal aborts. */
+  /** Reports all changes to the viewer until the signal aborts. */
   follow(flags: WatchFlags, viewer: Viewer, signal: AbortSignal): Promise<void>;
-  /** Finds the holders of a lock, to ask them for it or to take it. */
+  /** Finds the holders of a lock, in order to request or force a release. */
   held(run: RepairRun, name: string, flags: ReleaseFlags): Promise<HeldLock>;
 }
 
@@ -51,52 +51,52 @@ export interface ReleaseFlags extends RepairFlags {
 export interface Listed {
   readonly snapshot: Snapshot;
   readonly facts: readonly Facts[];
-  /** Says that there is none, and where else it may be. */
+  /** Prints that the list is empty, and where else to search. */
   none(): Promise<void>;
-  /** Says what is missing in the list. Returns the exit code. */
+  /** Prints a warning if the list is incomplete. Returns the exit code. */
   end(): number;
 }
 
 interface Found {
   readonly snapshot: Snapshot;
   readonly facts: Facts;
-  /** The Events about it, in order of time. Undefined if they cannot be read. */
+  /** The Events about the object, oldest first. Undefined if they cannot be read. */
   events(): Promise<readonly EventView[] | undefined>;
 }
 
 export interface Viewer {
   changed(change: Change & { readonly server?: string }): void;
   /**
-   * Changes arrive from here on.
+   * Called when the watch is established or has recovered.
    *
-   * @param what - what is watched
-   * @returns whether this is the first time
+   * @param what - a description of the watched objects
+   * @returns true on the first call
    */
   hears(what: string): boolean;
-  /** No changes arrive until {@link hears} is called. */
+  /** Called when the watch is interrupted. No changes arrive until {@link onConnected} is called. */
   fails(why: string): void;
 }
 
-/** A lock that people ask for or take. */
+/** The lock that `leasehold release` acts on. */
 export interface HeldLock {
-  /** Its name for people, with that of its lock server. */
+  /** The display name of the lock, including its lock server. */
   readonly title: string;
-  /** Its name in a command line, with the flag for its lock server. */
+  /** The command-line arguments that select the lock, including `--server`. */
   readonly argument: readonly string[];
-  /** Undefined if nobody holds it or waits for it. */
+  /** Undefined if the lock has no holders and no waiters. */
   readonly record:
     Pick<LockFacts, 'holders' | 'queue' | 'unreadableHolders' | 'served'> | undefined;
-  /** When a holder sees a request. */
+  /** A sentence that explains to the user when a holder will see the release request. */
   readonly hearing: string;
-  /** @returns the attempts that were asked */
+  /** Sends a release request to these holders. Returns the ids of the attempts that it was sent to. */
   ask(reason: string, holders: readonly Entry[]): Promise<readonly string[]>;
-  /** The attempts that hold it at this moment. */
+  /** Reads the ids of the attempts that currently hold the lock. */
   attempts(): Promise<readonly string[]>;
-  /** The one that can lose it. Undefined if none is meant, or several. */
+  /** The holder that `--force` would evict. Undefined unless exactly one holder matches. */
   readonly holder: Loser | undefined;
-  /** Why there is none. */
+  /** The error message to print if no holder matches. */
   readonly nobody: string;
-  /** Says where else it may be, if it has no record. */
+  /** Prints where else the lock may be. Used if it has no record. */
   elsewhere(): Promise<void>;
   /** Writes an Event about the lock. Returns false if that fails. */
   note(notice: Notice): Promise<boolean>;
@@ -104,22 +104,22 @@ export interface HeldLock {
 
 export interface Loser {
   readonly id: string;
-  /** Undefined if the entry cannot be read. */
+  /** Undefined if the holder's entry cannot be parsed. */
   readonly entry: Pick<Entry, 'session'> | undefined;
   readonly session: SessionState | undefined;
-  /** What happens if the lock is taken from it. */
+  /** Explains to the user the consequences of evicting this holder. */
   readonly warning: string;
   take(): Promise<Taken | NotTaken>;
 }
 
 interface Taken {
   readonly result: 'released';
-  /** The holder, for the Event. */
+  /** A description of the evicted holder, for the Event. */
   readonly from: string;
   readonly granted: readonly Pick<Entry, 'id' | 'session'>[];
-  /** Nobody is left. */
+  /** True if the lock has no holders or waiters left. */
   readonly deleted: boolean;
-  /** False if the answer was lost. */
+  /** False if the response to the write was lost. */
   readonly confirmed: boolean;
   readonly holderAsked: boolean;
 }
@@ -131,14 +131,14 @@ interface NotTaken {
 
 export interface Command {
   readonly name: string;
-  /** The only lock that it needs. */
+  /** The name of the lock, if the command acts on a single one. */
   readonly lock?: string | undefined;
-  /** Without those of the cluster and the server. */
+  /** The command's options, without connection flags and `--server`. */
   readonly options?: readonly string[];
 }
 
 /**
- * Lets `work` use the locks that the flags name.
+ * Runs `work` on the backend that the flags select: a lock server if `--server` is set, otherwise Leases.
  *
  * @returns the exit code
  */

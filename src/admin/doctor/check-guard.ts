@@ -5,7 +5,7 @@ import type { Finding } from './finding.ts';
 
 const GROUP = '/apis/admissionregistration.k8s.io/v1';
 const LABEL = 'leasehold.dev/guard';
-/** The objects of `deploy/guard` that refuse requests in a namespace with the label. */
+/** The objects of `deploy/guard` that enforce the guard in a labelled namespace. */
 const PARTS = [
   'validatingadmissionpolicies/leasehold-guard',
   'validatingadmissionpolicies/leasehold-guard-locks',
@@ -14,13 +14,13 @@ const PARTS = [
   'validatingadmissionpolicybindings/leasehold-guard-locks',
   'validatingadmissionpolicybindings/leasehold-guard-settle',
 ];
-/** What `deploy/guard-1.36` adds. Its binding selects by a label that only these set. */
+/** The objects that `deploy/guard-1.36` adds. Its binding selects Leases by a label that only these objects set. */
 const MARKING = [
   'mutatingadmissionpolicies/leasehold-guard-mark',
   'mutatingadmissionpolicybindings/leasehold-guard-mark',
 ];
 const MARK = 'leasehold.dev/settles';
-/** Namespaces of the control plane, which the guard leaves out. */
+/** Control plane namespaces, which the guard excludes. */
 const NEVER_GUARDED = ['kube-system', 'kube-node-lease', 'kube-public'];
 
 function installRemedy(): string {
@@ -28,9 +28,9 @@ function installRemedy(): string {
 }
 
 export interface GuardSeen {
-  /** Undefined if the policies cannot be read. */
+  /** The guard's objects that are not installed. Undefined if the policies cannot be read. */
   readonly missing: readonly string[] | undefined;
-  /** The value of the namespace's label, '' without one; undefined if it cannot be read. */
+  /** The value of the namespace's guard label: '' if it is not set, undefined if the namespace cannot be read. */
   readonly label: string | undefined;
 }
 

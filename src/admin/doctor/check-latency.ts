@@ -9,7 +9,7 @@ import type { Finding } from './finding.ts';
 
 const MOST_READS = 40;
 const MOST_WRITES = 10;
-/** Enough measurements if the server is slow. */
+/** If the server is slow, measuring stops early, but not before this many samples. */
 const FEWEST = 5;
 const LONGEST_MS = 5_000;
 const DEADLINE_MS = 5_000;
@@ -21,7 +21,7 @@ export interface Latency {
   readonly p99: number;
 }
 
-/** Measures small reads of a Lease. Sends 41 GETs, or fewer to a slow server. */
+/** Measures the latency of reading a Lease. Sends 41 GETs, or fewer if the server is slow. */
 export async function checkReads(
   cluster: Cluster,
   ttl: number,
@@ -46,7 +46,7 @@ export async function checkReads(
   };
 }
 
-/** Measures writes on Leases of its own, which it deletes. Sends 10 POSTs and 10 DELETEs. */
+/** Measures write latency by creating and deleting temporary Leases. Sends 10 POSTs and 10 DELETEs. */
 export async function checkWrites(cluster: Cluster, ttl: number): Promise<Finding> {
   const { transport, namespace, clock } = cluster;
   const api = leaseApi(transport, namespace, DEADLINE_MS);
@@ -75,7 +75,7 @@ export async function checkWrites(cluster: Cluster, ttl: number): Promise<Findin
 }
 
 /**
- * Checks which outages of the API server a TTL tolerates.
+ * Checks how long an API server outage can last before locks with this TTL are lost.
  *
  * @param ttl - milliseconds
  */
@@ -104,7 +104,7 @@ export function latencyOf(times: readonly number[]): Latency {
   return { median: at(0.5), p99: at(0.99) };
 }
 
-/** Rates the latency against the TTL. A renewal has a third of the TTL, which includes several retries. */
+/** Rates the latency against the TTL. A renewal, including several retries, must fit into a third of the TTL. */
 export function rated(check: string, what: string, latency: Latency, ttl: number): Finding {
   const { median, p99 } = latency;
   const message = `${what}: median ${milliseconds(median)}, p99 ${milliseconds(p99)}`;
@@ -136,7 +136,9 @@ function probe(name: string, namespace: string, now: string): Lease {
   };
 }
 
-/** Deletes a Lease that may exist after a write failed. Nobody else uses its name. */
+/**
+ * Deletes the temporary Lease after a write with an unknown outcome. Its name is random, so no other client uses it.
+ */
 async function cleanUp(api: LeaseApi, name: string, outcome: Outcome<unknown>): Promise<void> {
   if (outcome.kind !== 'unknown') return;
   const read = await api.get(name);

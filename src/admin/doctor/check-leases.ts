@@ -42,7 +42,7 @@ function silentSessions({ namespace, locks, sessions, snapshot }: Leases): Findi
       live === 1 ? '1 session, which renews' : `${String(live)} sessions, and each renews`;
     return { ...base, level: 'good', message: live === 0 ? 'no session in this namespace' : all };
   }
-  // Only sessions that hold a lock block anybody.
+  // An overdue session blocks other processes only if it holds a lock.
   const blocking = silent.filter(({ lease }) => holding.has(lease));
   const named = (blocking.length > 0 ? blocking : silent).map(({ lease }) => lease);
   return {
@@ -53,7 +53,10 @@ function silentSessions({ namespace, locks, sessions, snapshot }: Leases): Findi
   };
 }
 
-/** A session that was never renewed counts from its creation. The times are whole seconds, as in `leasehold ls`. */
+/**
+ * Whether the last renewal, or the creation if there was none, is more than `ttls` TTLs ago. Compares whole seconds,
+ * like `leasehold ls`.
+ */
 function isSilent(
   { renewedAt, startedAt, ttlSeconds }: SessionFacts,
   snapshot: Snapshot,
@@ -62,7 +65,7 @@ function isSilent(
   return snapshot.age(renewedAt ?? startedAt ?? 0) > ttls * ttlSeconds;
 }
 
-/** Blank sessions are normally deleted after a TTL. */
+/** Finds revoked sessions that were left behind. They are normally deleted after a TTL. */
 function blankSessions({ namespace, sessions, snapshot }: Leases): Finding | undefined {
   const blank = sessions.filter(
     (session) => session.process === undefined && isSilent(session, snapshot, 2),

@@ -13,12 +13,17 @@ import { serverTroubles } from '../output/server-problems.ts';
 import { durationText, listed } from '../../cli-runtime/output/text.ts';
 import type { Finding, Trouble } from './finding.ts';
 
-/** A recovery ends within seconds, unless the servers have a long ttl. */
+/**
+ * A recovery that takes longer than this is suspicious: it normally ends within seconds, unless the servers have a long
+ * TTL.
+ */
 const LONG_MS = 60_000;
-/** The part of a limit from which somebody should know. */
+/** The doctor warns when usage reaches this fraction of a limit. */
 const NEAR = 0.8;
 
-/** Checks the lock servers of a namespace: by their Leases, and as an application that connects to them. */
+/**
+ * Checks the lock servers of a namespace, first from their Leases and then by connecting to them like an application.
+ */
 export async function checkLockServers(
   flags: ClusterFlags,
   namespace: string,
@@ -44,12 +49,12 @@ export async function checkLockServers(
   return [...findings, ...running.flatMap((view) => alone(view, namespace) ?? [])];
 }
 
-/** What the Leases of a lock server tell, without asking it. */
+/** Checks a lock server from its Leases alone, without connecting to it. */
 export function checkServerLeases(view: LockServerView, namespace: string): Finding | undefined {
   return byLeases(view, namespace) ?? alone(view, namespace);
 }
 
-/** Without those that were killed: others remove these, if there are any. */
+/** The servers with a live session. A killed server stays listed until another server removes it. */
 function living({ servers }: LockServerView): LockServerView['servers'] {
   return servers.filter(({ sessionState }) => sessionState === 'live');
 }
@@ -76,7 +81,7 @@ function byLeases(view: LockServerView, namespace: string): Finding | undefined 
   };
 }
 
-/** A warning for later, so it comes last. */
+/** Warns if only one server runs. This is a risk rather than a current failure, so it is reported last. */
 function alone(view: LockServerView, namespace: string): Finding | undefined {
   const { name } = view;
   const [server, ...others] = living(view);
@@ -140,7 +145,10 @@ async function byAnswers(
   return { ...about, level: 'good', message: all };
 }
 
-/** A server that has taken over from one that crashed grants nothing until all old clients have told what they hold. */
+/**
+ * Reports partitions in recovery. After taking over from a crashed server, a server grants nothing until all previous
+ * clients have reported their locks.
+ */
 export function recoveryOf(
   name: string,
   states: readonly ToldState[],
@@ -160,7 +168,7 @@ export function recoveryOf(
   };
 }
 
-/** What somebody should know before applications are refused. */
+/** Describes the limits that are almost reached, so that the user can act before the server rejects applications. */
 export function troublesOf(state: ToldState): string[] {
   const { limits, connections, ofBusiestClient, longestQueue, entries } = state;
   const near = (is: number, limit: number, what: string): string[] =>

@@ -9,10 +9,10 @@ const ELECTION = 'leasehold-operator';
 /** The namespace that docs/install.md uses. */
 const USUAL_NAMESPACE = 'leasehold';
 const GROUP = `/apis/${LEASE_API_VERSION}`;
-/** Both times are truncated to seconds. */
+/** Tolerance for comparing the renewal time with the server's clock: both are truncated to seconds. */
 const RESOLUTION_MS = 1_000;
 
-/** The elections of operators that can be read. */
+/** The operators' election Leases that the user can read. */
 export interface Elections {
   readonly leases: readonly Lease[];
   /** Namespaces that were searched; undefined for all. */

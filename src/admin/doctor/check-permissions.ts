@@ -11,7 +11,7 @@ interface Use {
   readonly level: Level;
 }
 
-/** Undefined if the server does not say. */
+/** Whether a verb is allowed. Returns undefined if the access review failed. */
 type Allowed = (rule: Rule, verb: string) => boolean | undefined;
 
 const USES: readonly Use[] = [
@@ -44,7 +44,7 @@ const USES: readonly Use[] = [
   },
 ];
 
-/** Checks the permissions of each use. Sends one POST for each verb and resource. */
+/** Checks the permissions of each use case. Sends one POST for each verb and resource. */
 export async function checkPermissions(cluster: Cluster): Promise<Finding[]> {
   const rules = USES.flatMap((use) => use.rules);
   const asked = new Set(rules.flatMap((rule) => rule.verbs.map((verb) => keyOf(rule, verb))));
@@ -57,10 +57,10 @@ export async function checkPermissions(cluster: Cluster): Promise<Finding[]> {
 }
 
 /**
- * Either locks or elections are enough: then a missing permission for the other is a warning. People who may list Leases
- * need neither, and applications need not list any.
+ * Rates the missing permissions. If either locks or elections are usable, a missing permission for the other is only a
+ * warning. A human user who may list Leases needs neither, and an application does not need `list`.
  *
- * @param isPod - whether this is the user of a Pod, so an application
+ * @param isPod - whether the credentials belong to a Pod, that is, to an application
  */
 export function judge(allowed: Allowed, namespace: string, isPod = true): Finding[] {
   const mayList = allowed(leases(), 'list') === true;

@@ -29,14 +29,14 @@ const OLDEST_MINOR = 29;
 /** The `Date` header has whole seconds. */
 const DATE_RESOLUTION_MS = 1_000;
 
-/** The server's answer, and when the request was sent and answered, by our clock. */
+/** The response to `GET /version`, with the local times at which the request was sent and the response was received. */
 export interface Reached {
   readonly answer: Done<VersionInfo>;
   readonly asked: number;
   readonly answered: number;
 }
 
-/** Checks whether the server answers. Sends one GET. */
+/** Checks whether the API server responds. Sends one GET. */
 export async function reach({ transport, access }: Cluster): Promise<Reached | Finding> {
   const asked = Date.now();
   const outcome = await transport.request<VersionInfo>({ method: 'GET', path: '/version' });
@@ -44,7 +44,7 @@ export async function reach({ transport, access }: Cluster): Promise<Reached | F
   if (outcome.kind === 'done') return { answer: outcome, asked, answered };
   if (needsLogin(outcome)) return unauthenticated(outcome);
   if (outcome.kind === 'refused') {
-    // The server is there, but does not show its version.
+    // The server is reachable, but denies access to its version.
     const answer: Done<VersionInfo> = { kind: 'done', body: {}, serverTime: undefined };
     return { answer, asked, answered };
   }
@@ -97,7 +97,8 @@ export function checkClock({ answer, asked, answered }: Reached): Finding {
   if (serverTime === undefined) {
     return { ...base, level: 'info', message: 'the server does not show its time' };
   }
-  // The server answered within that second of its clock, and between `asked` and `answered` of ours.
+  // The server responded at some point within the second of its `Date` header, and between `sentAt` and `receivedAt` on
+  // the local clock.
   const ahead = asked - (serverTime + DATE_RESOLUTION_MS);
   const behind = serverTime - answered;
   const offMs = Math.max(0, ahead, behind);
@@ -121,7 +122,7 @@ export function checkClock({ answer, asked, answered }: Reached): Finding {
   };
 }
 
-/** Checks which user the server takes us for. Sends one POST. */
+/** Checks as which user the API server authenticates this process. Sends one POST. */
 export async function checkIdentity({ transport }: Cluster): Promise<Finding> {
   const outcome: Outcome<SelfReview> = await transport.request<SelfReview>({
     method: 'POST',
@@ -175,7 +176,7 @@ export function checkConfiguration({ access, namespace }: Cluster, isForAll: boo
   };
 }
 
-/** Tells only of a namespace that does not exist. Sends one GET. */
+/** Returns a finding only if the namespace does not exist. Sends one GET. */
 export async function checkNamespace({
   transport,
   namespace,
@@ -190,7 +191,7 @@ export async function checkNamespace({
   };
 }
 
-/** Which process, and which Pod, a session would belong to if it were created here. */
+/** Reports the identity and the owner Pod that a session created by this process would have. */
 export async function checkOwner(cluster: Cluster): Promise<Finding> {
   const { access, namespace } = cluster;
   const claims = podClaims(await access.authorization(false));

@@ -19,11 +19,11 @@ import type { Finding, Trouble } from './finding.ts';
 const FREE_MS = 30_000;
 
 /**
- * Finds the locks, elections and jobs of a namespace that do not move.
+ * Finds the locks, elections and jobs of a namespace that make no progress.
  *
- * @param isBlocked - whether another check has found a lock that nobody gets
- * @param restarted - sessions whose container was started again, so that their process has ended
- * @param ttls - for how many TTLs of the first waiter a queue may stand still, if that is over a minute
+ * @param isBlocked - whether another check has already found a blocked lock
+ * @param restarted - sessions whose container has restarted, which proves that their process has exited
+ * @param ttls - how long a queue may stall, in TTLs of the first waiter; the limit is at least a minute
  */
 export function checkStuck(
   namespace: string,
@@ -37,7 +37,7 @@ export function checkStuck(
   const findings = all.flatMap((facts): Finding | Finding[] => {
     switch (facts.kind) {
       case 'lock': {
-        // Nobody waits for most of ten thousand locks.
+        // Fast path: there may be ten thousand locks, and most have no waiters.
         if (facts.queue.length === 0 && !isLeftBehind(facts, at)) return [];
         const view = snapshot.view(facts);
         const ended = endedHolder(view, namespace, restarted);
@@ -61,7 +61,7 @@ function waitersOf({ queue }: LockView): { readonly waiting: number; readonly wa
   return { waiting, waits: `${String(waiting)} ${waiting === 1 ? 'waits' : 'wait'}` };
 }
 
-/** A holder that has ended, while others wait for the rest of its ttl. */
+/** Reports a holder whose process has exited while waiters still wait for its TTL to expire. */
 function endedHolder(
   view: LockView,
   namespace: string,
@@ -107,7 +107,7 @@ function stuckLock(
   const moved = Math.max(first?.since ?? at, ...granted.map((time) => time ?? 0));
   if (!first || waiting === 0 || at - moved <= longestWait(view, first.ttl, ttls)) return undefined;
   const processes = view.holders.map(({ process, session }) => process ?? session);
-  // A process that was killed holds its locks for a ttl.
+  // The state may not be `held`: a killed process remains the holder for a TTL.
   const state = view.state === 'held' ? `${listed(processes, 3)} holds it` : `it is ${view.state}`;
   return {
     check: 'stuck',
@@ -118,7 +118,7 @@ function stuckLock(
   };
 }
 
-/** Whoever leaves an empty record deletes it at once. */
+/** Whether an empty lock record was left behind. Normally the last process to leave a record deletes it immediately. */
 function isLeftBehind(facts: LockFacts, at: number): boolean {
   const { holders, queue, unreadableHolders, unreadableQueue, resized, grantedAt } = facts;
   const entries = [holders, queue, unreadableHolders, unreadableQueue];
@@ -126,12 +126,18 @@ function isLeftBehind(facts: LockFacts, at: number): boolean {
   return isEmpty && grantedAt !== undefined && at - grantedAt > FREE_MS;
 }
 
-/** What nobody holds is granted at once, unless the first waiter has a trouble of its own. */
+/**
+ * The longest wait that is not reported. It is short for a free lock, which the first waiter takes immediately unless
+ * that waiter has a problem.
+ */
 function longestWait({ state }: LockView, ttl: number, ttls: number | undefined): number {
   return state === 'free' ? FREE_MS : longestStandstill(ttl, ttls);
 }
 
-/** Nobody needs to act if its locks are free in a moment anyway. */
+/**
+ * Whether the holder has missed a renewal. Ignores holders whose TTL expires within 30 s, because their locks will soon
+ * be free anyway.
+ */
 function hasProbablyEnded({ silentSeconds, sessionRemainingSeconds }: HolderView): boolean {
   return silentSeconds !== null && (sessionRemainingSeconds ?? 0) > 30;
 }
@@ -174,7 +180,7 @@ function troubledJob(facts: ScheduleFacts, at: number, namespace: string): Findi
   });
 }
 
-/** The sessions of those who have kept others waiting for a while. */
+/** The sessions of holders that have kept a waiter waiting for a while. */
 export function blockers(snapshot: Snapshot): SessionFacts[] {
   return snapshot.facts.flatMap((facts) => {
     if (facts.kind !== 'lock') return [];
@@ -184,9 +190,12 @@ export function blockers(snapshot: Snapshot): SessionFacts[] {
   });
 }
 
-/** Processes that hold one lock for one task, and wait for another one in a second task, soon go on. */
+/**
+ * A possible deadlock is reported only after this many TTLs. A process that holds and awaits locks in separate tasks
+ * usually continues sooner.
+ */
 const LONG_TTLS = 2;
-/** With a long TTL, people should not have to wait for two of them. */
+/** Caps the delay above, so that a long TTL does not postpone the report. */
 const LONG_SECONDS = 30;
 const MOST_NAMED = 4;
 
@@ -194,7 +203,7 @@ export function checkDeadlocks(snapshot: Snapshot): Trouble[] {
   return lastingDeadlocks(snapshot).map(deadlocked);
 }
 
-/** Without those that probably end by themselves. */
+/** The deadlocks worth reporting. Omits recent `possible` ones, which will probably resolve on their own. */
 export function lastingDeadlocks(snapshot: Snapshot): DeadlockView[] {
   const isLong = ({ session, waitsFor, waitedSeconds }: DeadlockMemberView): boolean => {
     const ttl = snapshot.sessionNamed(waitsFor.namespace, session)?.ttlSeconds ?? Infinity;

@@ -50,7 +50,7 @@ const COLOURS: Record<Level, Colour> = {
 };
 const COLUMNS = 79;
 const INDENT = '         ';
-/** How many Pods it reads to find out whether a holder has ended. */
+/** The maximum number of Pods to read when checking whether holders have exited. */
 const MOST_PODS = 20;
 
 export async function runDoctor(flags: DoctorFlags): Promise<number> {
@@ -77,7 +77,7 @@ export async function runDoctor(flags: DoctorFlags): Promise<number> {
   return bad.length === 0 ? 0 : EXIT.unhealthy;
 }
 
-/** Runs the checks one after the other, as a person reads them. Skips those that depend on one that failed. */
+/** Runs the checks sequentially, in the order of the output. Skips checks that depend on one that failed. */
 async function* diagnose(flags: DoctorFlags, ttl: number): AsyncGenerator<Finding> {
   yield checkProgram(process.versions.node);
   let cluster: Cluster;
@@ -119,7 +119,7 @@ async function* diagnose(flags: DoctorFlags, ttl: number): AsyncGenerator<Findin
   }
 }
 
-/** Checks all that the Leases of the namespace say, or those of all namespaces. */
+/** Runs all checks that are based on the Leases of the namespace, or of all namespaces with `-A`. */
 async function checkWhatLeasesSay(
   { transport, clock, namespace }: Cluster,
   flags: DoctorFlags,

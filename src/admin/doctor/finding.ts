@@ -1,14 +1,14 @@
-/** `info` needs no action. */
+/** The severity of a finding. `good` and `info` need no action. */
 export type Level = 'good' | 'info' | 'warning' | 'bad';
 
 /** The result of one check. Warnings and errors always have a remedy. */
 export type Finding = Untroubled | Trouble;
 
 interface Told {
-  /** A stable name for programs. */
+  /** The stable, machine-readable name of the check. */
   readonly check: string;
   readonly message: string;
-  /** For programs. The names of numbers contain their unit. */
+  /** Machine-readable details. The name of a numeric field includes its unit. */
   readonly data?: Readonly<Record<string, unknown>>;
 }
 

@@ -4,16 +4,16 @@ import type { Surroundings } from './description.ts';
 import { serverPods } from './server-pods.ts';
 import { durationText, printable } from '../../cli-runtime/output/text.ts';
 
-/** Nobody needs advice about a wait that is shorter. */
+/** No advice is given about waits that are shorter than this. */
 const SHORT_WAIT_SECONDS = 10;
 
-/** What is known besides the Leases. */
+/** Additional information that is not stored in the Leases. */
 type Known = Partial<Pick<Surroundings, 'restarted' | 'deadlock'>>;
 
 /** A sentence, or a command to copy. */
 export type Advice = string | { readonly command: string };
 
-/** What a person on call can do about it. Empty if nothing has to be done. */
+/** The steps that an on-call engineer can take for this object. Empty if no action is needed. */
 export function advice(view: View, { restarted, deadlock }: Known = {}): Advice[] {
   switch (view.kind) {
     case 'Lock':
@@ -126,7 +126,7 @@ function lockAdvice(view: LockView): Advice[] {
   }
 }
 
-/** The process of a holder has ended, and its ttl may be long. */
+/** Advice for a holder whose container has restarted. Its process has exited, but its TTL may take long to expire. */
 function endedAdvice(
   { holders, namespace }: LockView,
   restarted: ReadonlySet<string>,
@@ -139,7 +139,7 @@ function endedAdvice(
   ];
 }
 
-/** Nobody holds it, and the first waiter should have taken it. */
+/** Advice for a lock without a holder, which the first waiter should have taken. */
 function idleAdvice({ queue, permits, namespace }: LockView): Advice[] {
   const [first] = queue;
   if (!first && permits === null) {
@@ -155,7 +155,7 @@ function idleAdvice({ queue, permits, namespace }: LockView): Advice[] {
   ];
 }
 
-/** A lock server removes the dead by itself. */
+/** A lock server removes dead holders automatically, so only a live holder needs advice. */
 function servedAdvice(view: LockView): Advice[] {
   return view.state === 'held' || view.state === 'free'
     ? patienceAdvice(view)
@@ -169,7 +169,7 @@ function worst({ holders, state }: LockView): HolderView | undefined {
   );
 }
 
-/** The first waiter may want more permits than the semaphore has. */
+/** Advice for a semaphore whose first waiter requests more permits than the limit. */
 function limitAdvice({ permits, queue, lease, namespace }: LockView): Advice[] | undefined {
   const [next] = queue;
   const wanted = next?.permits ?? 0;
@@ -182,7 +182,7 @@ function limitAdvice({ permits, queue, lease, namespace }: LockView): Advice[] |
   ];
 }
 
-/** What to do if a holder lives, but keeps others waiting. */
+/** Advice for a live holder that keeps waiters waiting. */
 function patienceAdvice(view: LockView): Advice[] {
   const { holders, queue, namespace } = view;
   const [slowest] = holders.toSorted((a, b) => (b.heldSeconds ?? 0) - (a.heldSeconds ?? 0));
@@ -219,12 +219,12 @@ function ending(
     : { command: cmd`kubectl delete pod ${pod} -n ${namespace}` };
 }
 
-/** The lock on a command line. */
+/** The command-line arguments that select this lock. */
 function words({ name, lease, server }: LockView): string[] {
   return server === undefined ? [lease] : [name, '--server', server];
 }
 
-/** @param isSilent - whether it is known already that it does not renew */
+/** @param isSilent - whether the session is already known to have stopped renewing */
 function revocation(session: string, namespace: string, isSilent = false): Advice {
   const now = isSilent ? ['--now'] : [];
   return { command: cmd`leasehold revoke ${session} ${now} -n ${namespace}` };

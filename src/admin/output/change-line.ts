@@ -28,9 +28,9 @@ interface Style {
 }
 
 /**
- * One line of `leasehold watch`.
+ * Formats one line of `leasehold watch`.
  *
- * @param width - columns of the terminal, for which long names lose their middle; unlimited if undefined
+ * @param width - the terminal width, to which long names are truncated in the middle; unlimited if undefined
  */
 export function changeLine(change: Change, style: Style, width = terminalWidth()): string {
   const colour = COLOURS[change.type];
@@ -47,8 +47,7 @@ export function changeLine(change: Change, style: Style, width = terminalWidth()
 }
 
 /**
- * Shortens the text to the terminal: first it omits what the type of the change implies, then it
- * shortens the longest names.
+ * Fits the text into the terminal: first omits words that the change type implies, then truncates the longest names.
  */
 function fitted(change: Change, style: Style, room: number | undefined): string {
   const whole = whatAndWho(change, style, { longest: Infinity, brief: false });
@@ -61,9 +60,9 @@ function fitted(change: Change, style: Style, room: number | undefined): string 
 }
 
 interface Measure {
-  /** Maximal width of a name. */
+  /** The maximum width of a name. */
   readonly longest: number;
-  /** Whether to omit what the type implies. */
+  /** Whether to omit words that the change type already implies. */
   readonly brief: boolean;
 }
 
@@ -77,7 +76,7 @@ function whatAndWho(change: Change, { namespaces }: Style, { longest, brief }: M
     session: orNull(change.session),
     process: orNull(change.process),
     from: orNull(change.from),
-    // The reason for a request may contain a name, which can be shortened.
+    // The reason of a resign request may contain a name, which can be truncated too.
     reason:
       type === 'resign-requested' ? (reason?.split(' ').map(short).join(' ') ?? null) : reason,
   };
@@ -87,7 +86,7 @@ function whatAndWho(change: Change, { namespaces }: Style, { longest, brief }: M
   return `${name.padEnd(Math.min(NAME_WIDTH, longest))}${GAP}${details}`.trimEnd();
 }
 
-/** Local time in milliseconds, as a handover takes about two. */
+/** Formats the local time with milliseconds, because a lock handover takes only about 2 ms. */
 function clock(time: string): string {
   const date = new Date(time);
   const two = (value: number): string => String(value).padStart(2, '0');
@@ -143,13 +142,13 @@ function detailsOf(change: Change, brief: boolean): string {
   }
 }
 
-/** How it holds, if several can hold the lock. */
+/** The suffix that shows the mode of a reader or a semaphore holder. Empty for an exclusive lock. */
 function asWhat({ mode, permits }: Change): string {
   if (permits !== null) return ` (${counted(permits, 'permit')})`;
   return mode === 'shared' ? ' (reader)' : '';
 }
 
-/** The previous holder. Not for a reader that joined others. */
+/** The prefix that shows the previous holder. Empty for a reader or semaphore holder that joined existing holders. */
 function before({ from, mode }: Change): string {
   if (from !== null) return `${from} -> `;
   return mode === null || mode === 'exclusive' ? 'nobody -> ' : '';

@@ -22,20 +22,20 @@ import { leftText, notesOf, queueLines } from './queue-lines.ts';
 import { earlierLines, lastFields, momentText, planFields, runFields } from './schedule-lines.ts';
 import { durationText, given, printable } from '../../cli-runtime/output/text.ts';
 
-/** What is known besides the Leases. */
+/** Additional information that is not stored in the Leases. */
 export interface Surroundings {
   readonly nodes: ReadonlyMap<string, string>;
-  /** Sessions whose container has been started again, so that their process has ended. */
+  /** Sessions whose container has restarted, which proves that their process has exited. */
   readonly restarted?: ReadonlySet<string>;
-  /** That the lock is part of. */
+  /** The deadlock that the lock is involved in, if any. */
   readonly deadlock?: Pick<Trouble, 'message' | 'remedy'> | undefined;
-  /** Undefined if they cannot be read. */
+  /** Undefined if the Events cannot be read. */
   readonly events: readonly EventView[] | undefined;
   /** The server's clock: milliseconds since the epoch. */
   readonly at: number;
 }
 
-/** Name and text. A field without text is omitted. */
+/** The label and text of an output field. A field without text is omitted. */
 type Field = readonly [name: string, text: string | undefined];
 
 /**
@@ -142,7 +142,7 @@ function* lockLines(
   }
 }
 
-/** The number of holders, if several can hold the lock. */
+/** Fields with the number of holders, for semaphores, groups and read locks. */
 function holdersFields(view: LockView): Field[] {
   const { mode, permits, holders, holding = holders.length } = view;
   if (permits) {
@@ -247,7 +247,7 @@ function lastTermText({ endedAgoSeconds, ended, reason }: LastTermView): string 
   return `${agoText(endedAgoSeconds, ended)}: ${ENDINGS[reason] ?? printable(reason)}`;
 }
 
-/** Only candidates with a priority are in the list. */
+/** Lists the candidates of an election. Only candidates with a priority are known. */
 function* candidateLines({ candidates, leader }: ElectionView): Generator<string> {
   if (candidates.length === 0) return;
   yield '';

@@ -22,7 +22,7 @@ export interface ListingStyle {
   /** Whether to show the namespace of each row. */
   readonly namespaces: boolean;
   readonly wide: boolean;
-  /** Whether tables have a line of titles; `true` by default. */
+  /** Whether tables have a header row; `true` by default. */
   readonly titles?: boolean;
 }
 
@@ -38,7 +38,7 @@ export function* listing(
     if (ofKind.length === 0) continue;
     if (!isFirst && style.titles !== false) yield '';
     isFirst = false;
-    // Creates the views during each iteration, so that not all of them are in memory.
+    // Creates the views lazily on each iteration, so that they are never all in memory.
     const rows = { [Symbol.iterator]: () => snapshot.views(ofKind) };
     yield* styledLines(style.namespaces ? [namespaceColumn, ...columns] : columns, rows, style);
   }
@@ -170,7 +170,7 @@ const TABLES: readonly (readonly [kind: Facts['kind'], columns: readonly Column<
   ['other', otherColumns],
 ];
 
-/** A run of a paused job goes on. */
+/** The state to display. A paused job is shown as `paused` only after its current run has finished. */
 export function scheduleState({ state, paused }: ScheduleView): string {
   return paused && state === 'idle' ? 'paused' : state;
 }
@@ -191,7 +191,7 @@ function longest(holders: LockView['holders']): number | undefined {
   return spans.length === 0 ? undefined : Math.max(...spans);
 }
 
-/** What is left of the TTL of the holder that expires first. */
+/** The remaining TTL, in seconds, of the holder that expires first. */
 function leastLeft(holders: LockView['holders']): number | undefined {
   const spans = holders.flatMap(({ sessionRemainingSeconds: left }) => left ?? []);
   return spans.length === 0 ? undefined : Math.min(...spans);

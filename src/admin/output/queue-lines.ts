@@ -28,7 +28,8 @@ const noteColumn: Column<EntryView> = {
 };
 
 /**
- * The waiters of a lock. Notes are sentences: in a terminal they stand below the waiter, otherwise in a column.
+ * Formats the waiters of a lock as a table. Notes are long, so they go below the waiter in a terminal, and into a
+ * column otherwise.
  *
  * @param width - columns of the terminal; unlimited if undefined
  */
@@ -59,7 +60,7 @@ function waiterNotes(waiter: EntryView): string[] {
   return [...(metadata === undefined ? [] : [metadata]), ...notesOf(waiter)];
 }
 
-/** Unusual facts about an entry. */
+/** Notes about unusual states of an entry: abandoned, challenged, or written by a newer version. */
 export function notesOf(entry: EntryView): string[] {
   return [
     entry.void ? 'void: its owner disowns it' : '',

@@ -9,7 +9,7 @@ export function whenText({ everySeconds, cron, timeZone }: ScheduleView): string
   return cron === null ? '-' : `${printable(cron)} ${printable(timeZone ?? '')}`;
 }
 
-/** Such as `since 2026-11-21 02:00:00Z, by mia: migration 42`. Empty if nothing is known. */
+/** Describes a pause, such as `since 2026-11-21 02:00:00Z, by mia: migration 42`. Empty if no details are known. */
 export function pauseText(
   view: Pick<ScheduleView, 'pausedSince' | 'pausedBy' | 'pausedReason'>,
 ): string {
@@ -67,7 +67,7 @@ export function lastFields(last: LastRunView | null): Fields {
   ];
 }
 
-/** The runs before the last one, one a line. */
+/** Formats the runs before the last one, one per line. */
 export function earlierLines({ lastRuns }: ScheduleView): string[] {
   return lastRuns.slice(1).map((run) => {
     const took = given(run.tookSeconds, (seconds) => ` after ${spanText(seconds)}`) ?? '';
@@ -90,7 +90,7 @@ function notesOf({ tryNumber, triggered }: LastRunView | RunView): string {
   return notes.length === 0 ? '' : ` (${notes.join(', ')})`;
 }
 
-/** Many runs take less than a second. */
+/** Formats a duration, in milliseconds if it is below one second, as many runs are. */
 function spanText(seconds: number): string {
   return seconds < 1 ? `${String(Math.round(seconds * 1_000))}ms` : durationText(seconds);
 }

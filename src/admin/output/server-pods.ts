@@ -1,8 +1,8 @@
 import { cmd } from '../../cli-runtime/output/command-line.ts';
 
 /**
- * Commands that show and add the Pods of a lock server, as the Helm chart labels them. `leasehold server` is no help there:
- * applications cannot reach a server that somebody starts outside of the cluster.
+ * The kubectl commands that list and scale the Pods of a lock server, using the Helm chart's labels. `leasehold server`
+ * is not suggested, because applications cannot reach a server that runs outside the cluster.
  */
 export function serverPods(
   server: string,

@@ -1,6 +1,6 @@
 import type { Reach } from '../../lock-server/client/service.ts';
 
-/** Why servers cannot be reached. Those with the same reason are together, as it may be long. */
+/** Describes why servers are unreachable. Groups servers with the same error, because the message may be long. */
 export function serverTroubles(servers: Reach['servers']): string[] {
   const byTrouble = Map.groupBy(servers, ({ trouble = '' }) => trouble);
   return [...byTrouble].map(

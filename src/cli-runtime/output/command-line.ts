@@ -1,11 +1,11 @@
 import { shellWord } from './escape.ts';
 
 /**
- * Builds every command that the CLI or the dashboard suggests. A pasted command must reach the cluster that its advice is
- * about, so each one gets the connection flags of this process. The browser uses this module too.
+ * Builds every command that the CLI or the dashboard suggests. A pasted command must target the cluster that the advice
+ * refers to, so each command gets the connection flags of this process. The browser uses this module too.
  */
 
-/** What selects the cluster and the user. These are names and paths only, never credentials. */
+/** The flags that select the cluster and the user. These are names and paths only, never credentials. */
 export interface Connection {
   readonly kubeconfig?: string | undefined;
   readonly context?: string | undefined;
@@ -59,20 +59,20 @@ export function setInvocation(changes: Partial<Invocation>): void {
   current = { ...current, ...changes };
 }
 
-/** A list stands for several words. */
+/** An array expands to several shell words. */
 type Argument = string | readonly string[];
 
 /**
- * Template tag for a command of leasehold or kubectl. Quotes each argument and adds the connection flags.
+ * Template tag for a leasehold or kubectl command. Quotes each argument and adds the connection flags.
  *
- * In a sentence, put the command after a colon, and end it with a semicolon or the end of the text: `wrapped` then keeps it
- * on one line.
+ * In a sentence, put the command after a colon, and end it with a semicolon or the end of the text: `wrapped` then
+ * keeps it on one line.
  */
 export function cmd(literals: TemplateStringsArray, ...values: readonly Argument[]): string {
-  // A command that impersonates somebody itself cannot do so twice.
+  // A command that already has `--as` must not get a second set of impersonation flags.
   const impersonates = literals.some((text) => text.includes(' --as '));
   const flags = flagText(impersonates ? CLUSTER_FLAGS : KUBECTL_FLAGS);
-  // What follows `--` runs in a Pod, with the credentials of that Pod.
+  // The part after `--` runs in a Pod with that Pod's credentials, so the flags go before it.
   const inPod = literals.findIndex((text) => text.includes(' -- '));
   const text = interpolate(
     literals.map((one, index) =>
@@ -83,7 +83,10 @@ export function cmd(literals: TemplateStringsArray, ...values: readonly Argument
   return text.replace(/^leasehold /, `${current.program} `) + (inPod === -1 ? flags : '');
 }
 
-/** Like {@link cmd}, for Helm. Undefined if Helm has no flag for a part of the connection, and so might use another one. */
+/**
+ * Like {@link cmd}, for Helm. Returns undefined if a connection flag has no Helm equivalent, because Helm might then
+ * use another cluster or user.
+ */
 export function helmCmd(
   literals: TemplateStringsArray,
   ...values: readonly Argument[]
@@ -93,7 +96,10 @@ export function helmCmd(
   return interpolate(literals, values) + flagText(HELM_FLAGS);
 }
 
-/** The library does not know the flags. If one of its messages suggests a command, it does so at the end, without quotes. */
+/**
+ * Matches a command suggested by a library error, which always comes last and has no quotes. The library cannot add the
+ * CLI's flags itself.
+ */
 const LIBRARY_COMMAND = /: (?:leasehold|kubectl) [\w./ -]+$/;
 
 /** Adds the connection flags to the command that an error of the library suggests. */
@@ -113,7 +119,7 @@ function interpolate(literals: readonly string[], values: readonly Argument[]): 
     .join('');
 }
 
-/** With a leading space, unless it is empty. */
+/** Formats the connection flags. The result has a leading space, unless it is empty. */
 function flagText(flags: Flags): string {
   return (Object.entries(flags) as [keyof Connection, string][])
     .flatMap(([key, flag]) =>

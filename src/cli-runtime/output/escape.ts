@@ -1,12 +1,9 @@
-/** Separate from `text.ts`, so that every start of the program need not load `string-width`. */
+/** This module is separate from `text.ts`, so that the program can start without loading `string-width`. */
 
-/** Matches nearly all names, which need no further work. */
+/** Matches printable ASCII. Nearly all names match, and need no escaping or width calculation. */
 export const PLAIN = /^[\x20-\x7e]*$/;
 
-/**
- * Escapes characters that would control a terminal or change the direction of writing. Names may
- * contain any character.
- */
+/** Escapes characters that would control a terminal or change the text direction. Names may contain any character. */
 export function printable(text: string): string {
   if (PLAIN.test(text)) return text;
   return text.replace(

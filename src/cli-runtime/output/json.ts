@@ -1,10 +1,10 @@
 /** The version of the formats of `-o json`, which `docs/cli-json.md` describes. */
 const API_VERSION = 'cli.leasehold.dev/v1';
 
-/** Writes what JSON has of the document as YAML, without the last line break. Undefined for `-o json`. */
+/** Serializes the JSON form of a document as YAML, without the trailing newline. Undefined for `-o json`. */
 let yaml: ((document: unknown) => string) | undefined;
 
-/** From here on, the functions below return the same documents in YAML. */
+/** Switches the functions below from JSON to YAML output. */
 export async function useYaml(): Promise<void> {
   const { dump } = await import('js-yaml');
   yaml = (document) => {
@@ -18,7 +18,7 @@ export function* jsonLines(document: object): Generator<string, void, undefined>
   yield yaml ? yaml(whole) : JSON.stringify(whole, undefined, 2);
 }
 
-/** The lines of a JSON list, generated while they are printed, as there may be ten thousand items. */
+/** Generates the lines of a JSON list lazily, because there may be ten thousand items. */
 export function* jsonListLines(
   head: Readonly<Record<string, string | null | undefined>>,
   items: Iterable<unknown>,
@@ -48,7 +48,7 @@ export function* jsonListLines(
   yield '}';
 }
 
-/** A document of a stream: JSON in one line. */
+/** Formats one document of a stream as a single line of JSON, or as a YAML document. */
 export function jsonLine(document: object): string {
   const whole = { apiVersion: API_VERSION, ...document };
   return yaml ? `---\n${yaml(whole)}` : JSON.stringify(whole);

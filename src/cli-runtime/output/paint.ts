@@ -5,7 +5,7 @@ export type Colour = 'red' | 'yellow' | 'green' | 'dim' | 'bold';
 /** Adds a colour to the text, if colours are on. */
 export type Paint = (colour: Colour, text: string) => string;
 
-/** Colours for stdout. They are on in a terminal, unless `NO_COLOR` or `FORCE_COLOR` say otherwise. */
+/** Colours for stdout. They are enabled in a terminal; `NO_COLOR` and `FORCE_COLOR` override that. */
 export const paintStdout: Paint = (colour, text) =>
   styleText(colour, text, { stream: process.stdout });
 

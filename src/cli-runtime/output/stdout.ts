@@ -1,17 +1,17 @@
 import { EXIT, exitCodeOfSignal } from '../exit-codes.ts';
 import { say } from '../stderr.ts';
 
-/** The last write to stdout, which ends after all others. */
+/** The most recent write to stdout. Writes complete in order, so it completes last. */
 let last: Promise<void> = Promise.resolve();
 
-/** Resolves when stdout has taken everything. A pipe takes 64 KiB at once, and the exit of the program drops the rest. */
+/** Resolves when stdout is flushed. A pipe buffers only 64 KiB, and exiting earlier would drop the rest. */
 export function printed(): Promise<void> {
   return last;
 }
 
 /**
- * Writes to stdout and resolves when that is done, so that the program may exit at once. If nobody
- * reads stdout any more, as with `| head`, it ends the program as SIGPIPE would.
+ * Writes to stdout and resolves when the write is complete, so that the program may then exit. If the reader has closed
+ * the pipe, as with `| head`, the program exits as if killed by SIGPIPE.
  */
 export function print(text: string): Promise<void> {
   if (process.stdout.listenerCount('error') === 0) process.stdout.on('error', endWithReader);
@@ -26,7 +26,7 @@ export function print(text: string): Promise<void> {
 
 const LINES_AT_ONCE = 500;
 
-/** Prints lines while they are generated, as there may be ten thousand. */
+/** Prints lines in batches as they are generated, because there may be ten thousand. */
 export async function printLines(lines: Iterable<string>): Promise<void> {
   let batch: string[] = [];
   for (const line of lines) {

@@ -9,11 +9,11 @@ export interface Cell {
 export interface Column<Row> {
   readonly title: string;
   cell(row: Row): Cell | string;
-  /** For names: their middle may be omitted in a narrow terminal. */
+  /** Set for columns of names, which may be truncated in the middle in a narrow terminal. */
   readonly shrinks?: true;
-  /** The column may be omitted in a narrow terminal, the highest number first. */
+  /** If set, the column may be omitted in a narrow terminal. Columns with the highest number are omitted first. */
   readonly expendable?: number;
-  /** Only `-o wide` shows it. */
+  /** The column is shown only with `-o wide`. */
   readonly wide?: true;
 }
 
@@ -23,16 +23,16 @@ interface Laid<Row> extends Column<Row> {
 }
 
 const GAP = '  ';
-/** Names are shortened to this width before columns are omitted. Only after that are they shortened further. */
+/** Names are truncated to this width first. Then columns are omitted, and only then are names truncated further. */
 const COMFORTABLE = 20;
 const NARROWEST = 8;
 
 /**
- * The lines of a table. It iterates over the rows twice and keeps none, as there
- * may be ten thousand.
+ * Generates the lines of a table. Iterates over the rows twice instead of storing them, because there may be ten
+ * thousand.
  *
  * @param width - columns of the terminal; unlimited if undefined
- * @param titles - whether the first line has the titles
+ * @param titles - whether to print a header row
  */
 export function* tableLines<Row>(
   columns: readonly Column<Row>[],

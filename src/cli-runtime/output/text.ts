@@ -3,13 +3,13 @@ import { PLAIN } from './escape.ts';
 
 export { printable, shellWord } from './escape.ts';
 
-/** The columns that the text takes in a terminal. */
+/** The display width of the text in terminal columns. */
 export function widthOf(text: string): number {
   return PLAIN.test(text) ? text.length : stringWidth(text);
 }
 
 /**
- * Shortens the text to `width` columns by omitting its middle. More of the end is kept, as Pods' names differ there.
+ * Truncates the text in the middle to `width` columns. Keeps more of the end, because Pod names differ in their suffix.
  */
 export function shortened(text: string, width: number): string {
   if (widthOf(text) <= width) return text;
@@ -56,12 +56,12 @@ function units(large = 0, largeUnit: string, small: number, smallUnit: string): 
   return `${String(large)}${largeUnit}${small === 0 ? '' : `${String(small)}${smallUnit}`}`;
 }
 
-/** Describes a value; undefined if there is none. */
+/** Formats a value with `describe`, or returns undefined if the value is null. */
 export function given<T>(value: T | null, describe: (value: T) => string): string | undefined {
   return value === null ? undefined : describe(value);
 }
 
-/** Up to `most` names, and how many more there are. */
+/** Joins up to `max` names with commas, followed by "and N more" if there are more. */
 export function listed(names: readonly string[], most: number): string {
   if (names.length === 0) return 'nothing';
   const more = names.length - most;

@@ -20,9 +20,9 @@ export function wrapped(text: string, width: number): string[] {
 }
 
 /**
- * Wraps a text after a head. Further lines are indented to where the text starts.
+ * Wraps a text after the prefix `head`, with a hanging indent: continuation lines align with the start of the text.
  *
- * @param width - columns of the terminal; one line if undefined
+ * @param width - columns of the terminal; no wrapping if undefined
  */
 export function hangingLines(head: string, text: string, width: number | undefined): string[] {
   const lines = width === undefined ? [text] : wrapped(text, width - head.length);

@@ -3,8 +3,8 @@ import { plainExitCodesHelp } from '../../cli-runtime/exit-codes.ts';
 import { print } from '../../cli-runtime/output/stdout.ts';
 
 /**
- * Each script asks `leasehold __complete WORDS...`, whose answer has the format that kubectl expects of its plugins: of
- * `--option=value` it has only the value.
+ * Each script calls `leasehold __complete WORDS...`, which uses the completion format of kubectl plugins: for
+ * `--option=value` it prints only the value.
  */
 const SCRIPTS = {
   bash: `_leasehold() {

@@ -85,7 +85,7 @@ export function addDevCommand(program: Command): void {
     .action(run);
 }
 
-// A function of its own, as the compiler does not rewrite imports in a function with `await using`.
+// A separate function, because the compiler does not rewrite import paths in a function that contains `await using`.
 function loadServer() {
   return Promise.all([
     import('../../testing/index.ts'),
@@ -181,7 +181,7 @@ function signalled(): Promise<void> {
   });
 }
 
-/** In one write: some programs read the first line only, and then close the pipe. */
+/** Prints everything in one write, because some programs read only the first line and then close the pipe. */
 function announce(kubeconfig: string, url: string, dashboard: string | undefined): void {
   void print(
     `export KUBECONFIG=${quoted(kubeconfig)}\n` +

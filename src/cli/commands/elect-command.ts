@@ -25,7 +25,7 @@ interface ElectFlags extends ConnectionFlags {
   readonly http?: string;
 }
 
-/** With a smaller fraction of the lease duration as its clock margin, `--http` prints a warning. */
+/** `--http` prints a warning if the clock margin is less than this fraction of the lease duration. */
 const MIN_CLOCK_MARGIN = 0.05;
 
 const MANUAL = `
@@ -162,7 +162,7 @@ async function elect(name: string, command: readonly string[], flags: ElectFlags
   }
 }
 
-/** Serves before the API server is asked, so that probes are answered while that cannot be reached. */
+/** Starts the HTTP server before connecting, so that probes succeed even while the API server is unreachable. */
 async function startServer(
   http: string,
   times: ElectionTimes,
@@ -186,7 +186,7 @@ async function startServer(
   return server;
 }
 
-/** NaN if it is not a whole number, which the library refuses as a priority. */
+/** Parses an integer. Returns NaN for any other text, which the library then rejects as a priority. */
 function numberOf(text: string): number {
   return /^[-+]?\d+$/.test(text) ? Number(text) : Number.NaN;
 }
@@ -205,7 +205,7 @@ async function openForElection(flags: ElectFlags): Promise<Leasehold> {
   }
 }
 
-/** Returns the exit code; undefined if the term was lost. */
+/** Waits for leadership and runs the command for one term. Returns the exit code, or undefined if the term was lost. */
 async function runTerm(
   acquire: () => Promise<Leadership>,
   command: readonly string[],

@@ -27,7 +27,10 @@ interface ExecFlags extends ConnectionFlags {
   readonly ttl: string;
 }
 
-/** How long to wait for `close` after the lock was lost. Nobody waits for anything that it releases. */
+/**
+ * How long to wait for `close` after the lock was lost. It can be short, because `close` releases nothing that other
+ * processes wait for.
+ */
 const CLOSE_AFTER_LOSS_MS = 2_000;
 
 const MANUAL = `
@@ -144,14 +147,14 @@ async function execute(
   }
 }
 
-/** Says what runs, without its arguments, which may contain secrets. */
+/** Adds the name of the program to the metadata. Its arguments are omitted, because they may contain secrets. */
 function withProgram([program = '']: readonly string[], given: Metadata = {}): Metadata {
   const metadata = { ...given, command: given.command ?? basename(program) };
   try {
     formatMetadata(metadata);
     return metadata;
   } catch {
-    // It would be too long.
+    // With the program name, the metadata would exceed its size limit.
     return given;
   }
 }
@@ -181,7 +184,7 @@ async function runHolding(
   });
   const code = await guard.run(command, variables, held, signals);
   if (code === undefined) {
-    // The session ends with the process. Do not wait for a server that does not answer.
+    // The session ends with the process anyway, so do not wait for an unresponsive API server.
     setTimeout(() => process.exit(EXIT.lost), CLOSE_AFTER_LOSS_MS).unref();
     return EXIT.lost;
   }

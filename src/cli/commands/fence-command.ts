@@ -105,7 +105,7 @@ function fencedTable({ table, lock }: FenceFlags): FencedTable | undefined {
   }
   const path = table.split('.');
   const name = lock ?? path.at(-1) ?? '';
-  // A script has them in comments and strings, in which a backslash means different things.
+  // The names are embedded in SQL comments and strings, where backslashes are interpreted in different ways.
   if (![...path, name].every((word) => /^[^\p{Cc}\\]+$/u.test(word))) {
     throw invalid('--table and --lock need names without backslashes and control characters');
   }

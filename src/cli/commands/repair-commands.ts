@@ -162,7 +162,7 @@ Examples
 
 `;
 
-/** Adds the commands that change what others hold, lead or run. */
+/** Adds the repair commands, which change locks, sessions, elections and jobs of other processes. */
 export function addRepairCommands(program: Command): void {
   const release = program
     .command('release')

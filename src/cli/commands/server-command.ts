@@ -91,13 +91,16 @@ export function addServerCommand(program: Command): void {
     });
 }
 
-/** A supervised server ends in order if its supervisor is gone, and leaves it to the supervisor to count signals. */
+/**
+ * A supervised server shuts down gracefully if its supervisor exits. While the supervisor runs, only the supervisor
+ * acts on a second signal.
+ */
 function handleSignals(isSupervised: boolean): SignalHandling {
   const signals = new SignalHandling((signal) => {
     if (!isSupervised || !process.connected) process.exit(exitCodeOfSignal(signal));
   });
   if (!isSupervised) return signals;
-  // Programs that this one starts are not meant.
+  // Child processes must not inherit this variable.
   Reflect.deleteProperty(process.env, SUPERVISED_SERVER);
   const end = (): void => void process.kill(process.pid, 'SIGTERM');
   if (process.connected) process.once('disconnect', end);
@@ -129,7 +132,7 @@ async function runServer(
   const probes = await serveProbes(metrics, httpPort);
   try {
     if (advertise?.port === probes.port) {
-      // A load balancer may have the same port, and lead to the right one.
+      // Only a warning: the address may be a load balancer that maps this port to the right one.
       say(
         `--advertise names port ${String(probes.port)}, which has the metrics here: it must lead to --port`,
       );
@@ -165,7 +168,7 @@ async function runServer(
   return 0;
 }
 
-/** Where applications find the server; undefined if nobody has said it. */
+/** The address that the server advertises to applications. Undefined if neither `--advertise` nor `POD_IP` is set. */
 function advertised(flag: string | undefined, podIp = ''): ReturnType<typeof parseAddress> {
   const [text, from] = flag === undefined ? [podIp, 'POD_IP'] : [flag, '--advertise'];
   if (flag === undefined && podIp === '') return undefined;

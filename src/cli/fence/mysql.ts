@@ -135,7 +135,7 @@ CALL leasehold_after_install();
 DROP PROCEDURE leasehold_after_install;
 `;
 
-/** For MySQL 8.0.29 and later, and MariaDB. */
+/** Generates the fencing script for MySQL 8.0.29 and later, and MariaDB. */
 export function mysqlFence(fenced?: FencedTable): string {
   if (!fenced) return MYSQL;
   const table = fenced.path.join('.');
@@ -158,13 +158,13 @@ ${[...new Set(statements)].join('')}END;
 ${triggers.map(({ drop }) => drop).join('')}${triggers.map(({ create }) => create).join('')}`;
 }
 
-/** The statement of a trigger that requires the token of a row's lock. */
+/** Generates the trigger statement that requires the fencing token of the row's lock. */
 function checkRow({ lock, column }: FencedTable, row: 'OLD' | 'NEW', isInsert: boolean): string {
   if (column === undefined) return `  CALL leasehold_require_fence(${quoted(lock, "'")}, FALSE);\n`;
   const key = `${row}.${quoted(column, '`')}`;
   const nameParts = `${quoted(lock, "'")}, ${quoted(`{${column}}`, "'")}, ${key}`;
   const isNewRow = isInsert ? 'TRUE' : 'FALSE';
-  // charset() also calls numbers and dates binary, unless concat() has made text of them.
+  // charset() also returns 'binary' for numbers and dates, so concat() converts them to text first.
   return `  IF charset(concat(${key})) = 'binary' THEN
     CALL leasehold_require_binary_fence(${nameParts}, ${isNewRow});
   ELSE

@@ -146,7 +146,7 @@ BEGIN
 END $$;
 `;
 
-/** For PostgreSQL 14 and later. */
+/** Generates the fencing script for PostgreSQL 14 and later. */
 export function postgresFence(fenced?: FencedTable): string {
   if (!fenced) return POSTGRES;
   const { path, lock, column } = fenced;

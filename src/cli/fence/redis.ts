@@ -1,4 +1,4 @@
-/** For Redis 7 and later, and Valkey. */
+/** The fencing function for Redis 7 and later, and Valkey. */
 export const REDIS_FENCE = `#!lua name=leasehold
 -- Fencing tokens of leasehold. To remove this: FUNCTION DELETE leasehold
 -- FCALL leasehold_fence 2 KEY_OF_THE_TOKEN KEY TOKEN COMMAND KEY [ARGUMENT...]

@@ -12,17 +12,17 @@ interface Place {
   readonly namespace: string;
   readonly clock: Clock;
   readonly network: Pick<Network, 'dial'>;
-  /** Reads which servers of this name there are. */
+  /** Lists the servers of this lock server. */
   readonly servers: (signal: AbortSignal) => Promise<readonly StatusEntry[]>;
 }
 
 /**
- * Runs a lock server outside of the cluster, at an address that nobody has named, for as long as applications may reach it.
- * If servers of its name live in Pods and none of them can be reached from here, the applications are there, and this server
- * would own locks that nobody gets.
+ * Runs a lock server outside the cluster without an advertised address, for as long as applications can probably reach
+ * it. If other servers of the same name run in Pods and none is reachable from here, applications in the cluster cannot
+ * reach this server either, and the locks that it owns would be unavailable.
  *
  * @param serve - runs the server until its signal aborts
- * @throws LeaseholdError `SERVER_UNREACHABLE` if it must not run here; what `serve` throws
+ * @throws LeaseholdError `SERVER_UNREACHABLE` if the server must not run here; any error of `serve`
  */
 export async function serveIfReachable(
   place: Place,
@@ -34,11 +34,11 @@ export async function serveIfReachable(
     const over = new AbortController();
     const end = AbortSignal.any([signal, over.signal]);
     const serving = serve(end).finally(() => over.abort());
-    // Its error is thrown below.
+    // Prevents an unhandled rejection. The error is thrown by the `await` below.
     serving.catch(() => undefined);
     while (!end.aborted && why === undefined) {
       await pause(place.clock, LOOK_EVERY_MS, end);
-      // Without an answer of the API server nothing is known.
+      // If the API server does not respond, reachability is unknown, so keep serving.
       why = await cutOff(place, end).catch(() => undefined);
     }
     over.abort();
@@ -52,7 +52,10 @@ export async function serveIfReachable(
   );
 }
 
-/** Why the servers in Pods cannot be reached; undefined if one can be, or if there is none. */
+/**
+ * Returns the connection error if no server in a Pod is reachable. Returns undefined if one is reachable, or if none
+ * runs in a Pod.
+ */
 async function cutOff(
   { clock, network, servers }: Place,
   signal: AbortSignal,
@@ -67,7 +70,8 @@ async function cutOff(
     const troubles = await Promise.all(living.map((server) => troubleOf(server, network)));
     const known = troubles.filter((trouble) => trouble !== undefined);
     if (known.length < troubles.length) return undefined;
-    // One that has just crashed is overdue by then.
+    // Retry until the sessions would have expired, so that a server that has just crashed does not count as
+    // unreachable.
     const left = Math.max(...living.map(({ remainingSeconds }) => remainingSeconds ?? 0));
     until ??= now + (left + 1) * 1_000;
     if (now > until) return known[0];
@@ -76,7 +80,7 @@ async function cutOff(
   return undefined;
 }
 
-/** Connects as an application does. */
+/** Connects to a server like an application. Resolves with the error message, or undefined on success. */
 function troubleOf(
   { metadata }: StatusEntry,
   network: Pick<Network, 'dial'>,

@@ -3,7 +3,7 @@ import { invalid } from '../../util/errors.ts';
 const UNIT_BYTES: Readonly<Record<string, number>> = { M: 1e6, G: 1e9, Mi: 2 ** 20, Gi: 2 ** 30 };
 
 /**
- * The memory limit of a lock server in bytes: that of `--memory-limit`, or else that of its cgroup, or else Infinity.
+ * The memory limit of a lock server in bytes: `--memory-limit`, otherwise the cgroup limit, otherwise Infinity.
  *
  * @param cgroupBytes - 0 if there is no limit, or if it cannot be read
  * @throws LeaseholdError `INVALID_ARGUMENT`

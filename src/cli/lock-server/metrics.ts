@@ -28,11 +28,11 @@ const COUNTERS: readonly (readonly [name: string, of: keyof HostFigures, help: s
 /** The metrics and the readiness of a lock server. `docs/metrics.md` explains each one. */
 export class ServerMetrics {
   readonly registry = new Registry();
-  /** How many parts it should own; undefined until that is known. */
+  /** The number of partitions assigned to this server. Undefined until the first assignment. */
   #assigned: number | undefined;
   host: Host | undefined;
 
-  /** @param busySeconds - for how long this process has computed since it began */
+  /** @param busySeconds - returns how long the event loop has been busy since the process started */
   constructor(name: string, busySeconds = busyUntilNow) {
     const registers = [this.registry];
     this.registry.setDefaultLabels({ server: name });
@@ -67,7 +67,10 @@ export class ServerMetrics {
     if (event.type === 'shards-assigned') this.#assigned = event.assigned;
   };
 
-  /** Whether it owns its share of the locks and grants them: a rolling update goes on only then. */
+  /**
+   * Ready means that the server owns all its assigned partitions and none is recovering. A rolling update waits for
+   * this.
+   */
   readonly isReady = (): boolean => {
     if (!this.host || this.#assigned === undefined) return false;
     const { partitions, recovering } = this.host.figures;
