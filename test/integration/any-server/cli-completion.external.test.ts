@@ -18,7 +18,7 @@ beforeAll(async () => {
 });
 
 needs(installed('bash')).describe('bash', () => {
-  // By itself, bash splits a word at `:` and `=`, and replaces the last of these parts.
+  // bash splits a word at `:` and `=`, and a completion replaces only the last piece.
   test.each([
     ['describe dep', ['describe', 'dep'], 'deploy/web\\ a'],
     ["describe 'deploy/web ", ['describe', "'deploy/web "], 'deploy/web a'],

@@ -20,7 +20,7 @@ async function offers(...words: readonly string[]): Promise<string[]> {
   return output.trimEnd().split('\n');
 }
 
-test('names come from the namespace of the command line', async () => {
+test('completes names from the namespace given on the command line', async () => {
   const { namespace } = fixture();
   const lock = ['deploy/web a\tlock', ':4'];
   expect(await offers('release', '-n', namespace, 'dep')).toEqual(lock);

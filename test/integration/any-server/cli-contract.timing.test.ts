@@ -15,7 +15,7 @@ const LOCK = 'invoices';
 const EXIT_LOST = 79;
 const fixture = useFixture();
 
-/** Holds a file lock for as long as any of its processes runs, and ends when it reads a line. */
+/** A shell script that holds a file lock while any of its processes runs, and exits when it reads a line. */
 function script(file: string, ignoresAbort: boolean): string {
   return `
     exec 9>'${file}.lock'

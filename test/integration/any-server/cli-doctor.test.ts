@@ -8,7 +8,7 @@ import { Guarded } from '../../../harness/cluster/guarded.ts';
 import { leaseNames, leasePath } from '../../../harness/cluster/helpers.ts';
 
 const fixture = useFixture();
-/** Judged against the longest ttl: how busy the machine is does not matter here. */
+/** Uses the longest TTL, so that the latency check passes on a busy machine. */
 const DOCTOR = ['doctor', '--ttl', '3600s'];
 
 interface Finding {
@@ -19,7 +19,7 @@ interface Finding {
   readonly data?: Record<string, unknown>;
 }
 
-/** Runs it, and checks its exit code. */
+/** Runs `leasehold doctor`, checks its exit code, and returns its findings. */
 async function findings(code: number, ...words: readonly string[]): Promise<Finding[]> {
   return (await fixture().json<{ findings: Finding[] }>(code, ...DOCTOR, ...words)).findings;
 }
@@ -28,7 +28,7 @@ function found(check: string, all: readonly Finding[]): Finding | undefined {
   return all.find((finding) => finding.check === check);
 }
 
-test('finds nothing bad where all is well, and leaves nothing behind', async () => {
+test('doctor reports no errors on a healthy cluster, and leaves no Leases behind', async () => {
   const { cluster } = fixture();
   const namespace = await cluster.createNamespace();
   const words = [...DOCTOR, '-n', namespace, '--write'];
@@ -51,7 +51,7 @@ test('finds nothing bad where all is well, and leaves nothing behind', async () 
   await cluster.deleteNamespace(namespace);
 });
 
-test('tells what is wrong with Leases, and the command that mends it', async () => {
+test('doctor reports broken Leases and suggests commands that repair them', async () => {
   const role = (name: string) => ({ 'leasehold.dev/role': name });
   const now = '2026-01-01T00:00:00.000000Z';
   await fixture().create({
@@ -65,7 +65,7 @@ test('tells what is wrong with Leases, and the command that mends it', async () 
     const annotations = { 'holder.leasehold.dev/0a-1': holder };
     await fixture().create({ metadata: { name, labels: role('lock'), annotations } });
   }
-  // Once it has been silent for two ttl, on the server's clock.
+  // Wait until the session is overdue by the server's clock.
   const all = await eventually('a warning', async () => {
     const all = await findings(1);
     return found('sessions', all)?.level === 'warning' ? all : undefined;
@@ -78,7 +78,7 @@ test('tells what is wrong with Leases, and the command that mends it', async () 
   expect(remedies).toContainEqual(expect.stringContaining(release));
   const bad = all.filter(({ level }) => level === 'bad');
   expect(bad.map(({ check }) => check)).toEqual(['unreadable']);
-  // People see first what is bad, and only then the warnings. From elsewhere they see it, too.
+  // Errors are printed before warnings. `-A` reports them too.
   const { output } = await fixture().run(...DOCTOR);
   expect(output).toMatch(/^bad +lock blocked is blocked[^]*^warning /m);
   expect(output).not.toMatch(/no job is stuck/);
@@ -87,7 +87,7 @@ test('tells what is wrong with Leases, and the command that mends it', async () 
   expect(everywhere.output.replace(/\s+/g, ' ')).toContain(
     `bad namespace ${fixture().namespace}: lock blocked is blocked`,
   );
-  // The commands do mend it.
+  // The suggested commands repair the problems.
   const mended = [
     await fixture().run('revoke', 'dead-1', '--now', '--yes'),
     await fixture().run('release', 'orphan', '--force', '--yes'),
@@ -99,7 +99,7 @@ test('tells what is wrong with Leases, and the command that mends it', async () 
   expect(found('locks', after)?.level).toBe('good');
 });
 
-onlyIf(!isEmbedded).test('tells what is not permitted, with the rule to add', async () => {
+onlyIf(!isEmbedded).test('doctor reports missing permissions with the RBAC rule to add', async () => {
   const { cluster, namespace } = fixture();
   const { kubeconfig } = await fixture().pod('candidate', 'candidate');
   const bad = (await findings(1, '--kubeconfig', kubeconfig)).filter(
@@ -116,7 +116,7 @@ onlyIf(!isEmbedded).test('tells what is not permitted, with the rule to add', as
     },
   ]);
   const candidate = await findings(0, '--kubeconfig', kubeconfig);
-  // Who may not look everywhere is not told that there is none.
+  // Without cluster-wide read access, these are reported as unknown rather than as not installed.
   for (const optional of ['operator', 'guard']) {
     const unknown = { level: 'info', data: { installed: null } };
     expect(found(optional, candidate)).toMatchObject(unknown);
@@ -128,10 +128,10 @@ onlyIf(!isEmbedded).test('tells what is not permitted, with the rule to add', as
   expect(found('latency', candidate)?.level).not.toBe('warning');
 });
 
-test('finds an operator in any namespace', async () => {
+test('doctor finds an operator in another namespace', async () => {
   const { cluster } = fixture();
   const namespace = await cluster.createNamespace();
-  // What renewTime says is of the leader's clock; the server tells when it was written.
+  // `renewTime` is by the leader's clock and is ignored: the doctor uses the server's time of the write.
   const renewTime = '2020-01-01T00:00:00.000000Z';
   const spec = { holderIdentity: 'operator-1', leaseDurationSeconds: 3_600, renewTime };
   const metadata = { name: 'leasehold-operator' };
@@ -141,7 +141,7 @@ test('finds an operator in any namespace', async () => {
   expect(operator).toMatchObject({ level: 'good', data: { installed: true, running: true } });
 });
 
-onlyIf(!isEmbedded).test('tells whether the guard guards the namespace', async () => {
+onlyIf(!isEmbedded).test('doctor reports whether the guard is enforced in the namespace', async () => {
   await using guarded = await Guarded.open();
   const { namespace } = fixture();
   expect(found('guard', await findings(0))).toMatchObject({
@@ -157,7 +157,7 @@ onlyIf(!isEmbedded).test('tells whether the guard guards the namespace', async (
   });
 });
 
-test('stops where there is nothing to ask', async () => {
+test('doctor stops at a missing kubeconfig or namespace, an unreachable server, or invalid credentials', async () => {
   const { cluster } = fixture();
   const missing = await findings(1, '--kubeconfig', '/nonexistent');
   expect(missing.at(-1)).toMatchObject({ check: 'configuration', level: 'bad' });

@@ -8,7 +8,7 @@ import { childrenOf, eventually, isAlive } from '../../../harness/process/progra
 const fixture = useFixture();
 const SHOW = 'echo "pid $$ $LEASEHOLD_ELECTION $LEASEHOLD_IDENTITY $LEASEHOLD_FENCE"';
 
-test('runs the command while it leads, resigns, and ends with its exit code', async () => {
+test('elect runs the command while leading, then resigns and exits with its exit code', async () => {
   const script = `${SHOW}; read line; exit 6`;
   const words = ['elect', 'simple', '--identity', 'me', '--', 'sh', '-c', script];
   const program = fixture().start(...words);
@@ -18,7 +18,7 @@ test('runs the command while it leads, resigns, and ends with its exit code', as
   expect((await fixture().lease('simple'))?.spec?.holderIdentity).toBe('');
 });
 
-test('one leads, and the next one takes over when it is told to end', async () => {
+test('a second candidate takes over when the leader receives SIGTERM', async () => {
   const words = ['elect', 'two', '--', 'sh', '-c', `${SHOW}; exec sleep 1000`];
   const programs = [fixture().start(...words), fixture().start(...words)] as const;
   const led = (): boolean[] => programs.map((program) => program.output.includes('pid'));
@@ -32,7 +32,7 @@ test('one leads, and the next one takes over when it is told to end', async () =
   expect(await other.end()).toMatchObject({ code: 143 });
 });
 
-test('ends the command when the term is lost, and starts it again with the next term', async () => {
+test('elect kills the command when the term is lost, and restarts it in the next term', async () => {
   const words = ['elect', 'lost', '--', 'sh', '-c', `${SHOW}; exec sleep 1000`];
   const program = fixture().start(...words);
   const [, first, fence] = await program.printed(/pid (\d+) \S+ \S+ (\d+)\n/);
@@ -50,19 +50,19 @@ test('a signal ends the campaign of a candidate that does not lead', async () =>
   const leader = fixture().start('elect', 'taken', '--', 'sh', '-c', `${SHOW}; read line`);
   await leader.printed(/pid/);
   const candidate = fixture().start('elect', 'taken', '--', 'echo', 'no');
-  // Its watchdog is started when it begins to stand.
+  // The watchdog is spawned when the campaign starts.
   await eventually('the campaign', () => childrenOf(candidate.pid).length === 1);
   expect(await candidate.end('SIGINT')).toMatchObject({ code: 130, output: '' });
   expect(await leader.goOn()).toMatchObject({ code: 0 });
 });
 
-/** Asks `leasehold elect --http`; undefined if it does not serve. */
+/** Sends a request to `leasehold elect --http`. Returns undefined if the connection fails. */
 async function ask(port: string, path: string, method = 'GET') {
   const answer = await fetch(`http://127.0.0.1:${port}${path}`, { method }).catch(() => undefined);
   return answer && { status: answer.status, body: await answer.text() };
 }
 
-test('without a command it tells other programs who leads, and resigns when it is told to end', async () => {
+test('elect --http without a command serves the name of the leader, and resigns on SIGTERM', async () => {
   const stand = async (identity: string) => {
     const words = ['elect', 'asked', '--identity', identity, '--http', 'localhost:0'];
     const program = fixture().start(...words);
@@ -89,7 +89,7 @@ test('without a command it tells other programs who leads, and resigns when it i
   expect((await fixture().lease('asked'))?.spec?.holderIdentity).toBe('');
 });
 
-test('beside a command it answers, too', async () => {
+test('elect --http also serves while running a command', async () => {
   const words = ['elect', 'beside', '--identity', 'me', '--http', '127.0.0.1:0'];
   // It resigns only when its last response has expired: after 1 s with these durations.
   const times = ['--lease-duration', '61s', '--renew-deadline', '60s'];
@@ -104,7 +104,7 @@ test('beside a command it answers, too', async () => {
   await program.printed(/pid/);
   const [, port = ''] = await program.said(/at port (\d+)\n/);
   expect(await ask(port, '/leader')).toEqual({ status: 200, body: 'leads\n' });
-  // Programs in other containers rely on its answers, but not on those of the next leader.
+  // Programs in other containers rely on this leader, so its Lease has `*`. The next leader must not inherit that.
   const container = async () =>
     (await fixture().mustLease('beside')).metadata.annotations?.['leasehold.dev/container'];
   expect(await container()).toBe('*');
@@ -113,7 +113,7 @@ test('beside a command it answers, too', async () => {
   expect(await container()).toBeUndefined();
 });
 
-test('at an address in use it says so in one line', async () => {
+test('elect --http prints a one-line error if the address is in use', async () => {
   const server = createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');
   const { port } = server.address() as AddressInfo;

@@ -1,4 +1,4 @@
-/** Tests of `leasehold elect` in which a term runs out in real time. */
+/** Tests of `leasehold elect` in which a term expires in real time. */
 import { expect, test } from 'vitest';
 import { useFixture } from '../../support/fixture.ts';
 import { eventually, sayIfAlive } from '../../../harness/process/program.ts';
@@ -7,7 +7,7 @@ const fixture = useFixture();
 const SHOW = 'echo "pid $$ $LEASEHOLD_ELECTION $LEASEHOLD_IDENTITY $LEASEHOLD_FENCE"';
 const TIMES = ['--lease-duration', '6s', '--renew-deadline', '4s', '--retry-period', '500ms'];
 
-test('the command of a killed candidate is gone before another can lead', async () => {
+test('the command of a killed leader is terminated before another candidate can lead', async () => {
   const stubborn = `trap "" TERM; ${SHOW}; while :; do sleep 0.05; done`;
   const leader = fixture().start('elect', 'killed', ...TIMES, '--', 'sh', '-c', stubborn);
   const [, id] = await leader.printed(/pid (\d+)/);
@@ -17,7 +17,7 @@ test('the command of a killed candidate is gone before another can lead', async 
   expect(await next.finished).toMatchObject({ code: 0, output: 'mine\n' });
 });
 
-test('who was told to end does not stand again when the term is lost meanwhile', async () => {
+test('a leader that received SIGTERM does not campaign again if it then loses the term', async () => {
   const script = `trap "echo told" TERM; ${SHOW}; while :; do sleep 0.05; done`;
   const leader = fixture().start('elect', 'told', ...TIMES, '--', 'sh', '-c', script);
   await leader.printed(/pid/);
@@ -29,7 +29,7 @@ test('who was told to end does not stand again when the term is lost meanwhile',
 });
 
 // A candidate asks the leader to resign after one lease duration.
-test('a better candidate is handed over to, and describe tells of all', async () => {
+test('the leader hands over to a candidate with a higher priority, and describe lists both', async () => {
   const stand = (identity: string, priority: string) => {
     const own = ['--identity', identity, '--priority', priority, '--value', `at ${identity}`];
     const command = ['--', 'sh', '-c', `${SHOW}; exec sleep 1000`];

@@ -7,7 +7,7 @@ import { isEmbedded } from '../../../harness/cluster/shared.ts';
 import { onlyIf } from '../../support/conditions.ts';
 
 const fixture = useFixture();
-/** Each command that talks to an API server, with the words that it needs. */
+/** Every command that connects to an API server, with its required arguments. */
 const COMMANDS: readonly (readonly [command: string, ...words: string[]])[] = [
   ['ls'],
   ['describe', 'x'],
@@ -21,7 +21,7 @@ const COMMANDS: readonly (readonly [command: string, ...words: string[]])[] = [
   ['operator', '--port', '0'],
   ['sidecar', '--port', '0'],
 ];
-/** What a user needs at least for a command. */
+/** The RBAC verbs that the error message of a command must mention. */
 const VERBS: Readonly<Record<string, string>> = { ls: '"list"', watch: '"list", "watch"' };
 
 async function runWith(
@@ -32,7 +32,7 @@ async function runWith(
   return fixture().run(command, '--kubeconfig', file, ...words);
 }
 
-/** Checks that it says only this, in one line. */
+/** Checks the exit code, and that the only output is one matching line on stderr. */
 function expectError({ code, output, errors }: Finished, expected: number, said: RegExp): void {
   expect({ code, output, errors }).toEqual({
     code: expected,
@@ -42,9 +42,9 @@ function expectError({ code, output, errors }: Finished, expected: number, said:
   expect(errors).toMatch(said);
 }
 
-describe('what goes wrong is told in one line', () => {
+describe('the CLI prints a one-line error', () => {
   const forOneTask = COMMANDS.filter(([command]) => !/elect|operator|sidecar/.test(command));
-  test.each(isEmbedded ? [] : forOneTask)('%s: not permitted', async (...words) => {
+  test.each(isEmbedded ? [] : forOneTask)('%s: if a permission is missing', async (...words) => {
     const { cluster } = fixture();
     const user = await cluster.clientCertificate('nobody-in-particular');
     const finished = await runWith(cluster.kubeconfig(user), words);
@@ -52,22 +52,22 @@ describe('what goes wrong is told in one line', () => {
     expect(finished.errors).toContain(VERBS[words[0] ?? ''] ?? 'leases');
   });
 
-  onlyIf(!isEmbedded).test('exec: a user who is not known', async () => {
+  onlyIf(!isEmbedded).test('exec: if authentication fails', async () => {
     const stranger = fixture().cluster.kubeconfig({ token: 'wrong' });
     expectError(await runWith(stranger, ['exec', 'x', '--', 'true']), 77, /./);
   });
 
-  test.each(COMMANDS)('%s: nobody listens', async (...words) => {
+  test.each(COMMANDS)('%s: if the API server refuses the connection', async (...words) => {
     const nobody = renderKubeconfig(`https://127.0.0.1:${String(await freePort())}`, '', {});
     expectError(await runWith(nobody, words), 69, /cannot .*ECONNREFUSED/);
   });
 
-  test('exec: a kubeconfig that is none', async () => {
+  test('exec: if the kubeconfig is not valid YAML', async () => {
     const finished = await runWith('{ a: [', ['exec', 'x', '--', 'true']);
     expectError(finished, 78, /kubeconfig .*: is not YAML: /);
   });
 
-  test('exec: no such kubeconfig or context', async () => {
+  test('exec: if the kubeconfig or context does not exist', async () => {
     for (const flags of [
       ['--kubeconfig', '/nonexistent'],
       ['--context', 'nowhere'],
@@ -76,25 +76,25 @@ describe('what goes wrong is told in one line', () => {
     }
   });
 
-  test('exec: no such namespace', async () => {
+  test('exec: if the namespace does not exist', async () => {
     const words = ['exec', 'x', '-n', 'nowhere', '--', 'true'];
     expectError(await runWith(fixture().cluster.kubeconfig(), words), 73, /nowhere/);
   });
 
   const repairs = COMMANDS.filter(([, name, last]) => name === 'x' && last !== '--');
-  test.each(repairs)('%s: no Lease of that name', async (...words) => {
-    // The commands also name other namespaces that have such a Lease.
+  test.each(repairs)('%s: if no Lease has that name', async (...words) => {
+    // Use a name that no other test uses, because the commands also list other namespaces that have it.
     expectError(await fixture().run(...words.with(1, 'unused')), 66, /\bunused\b/);
   });
 
-  test('revoke: a session that was written half is settled as one that was revoked', async () => {
+  test('revoke: except for a session without a spec, which counts as already revoked', async () => {
     const labels = { 'leasehold.dev/role': 'session' };
     await fixture().create({ metadata: { name: 'half-session', labels } });
     const { code, errors } = await fixture().run('revoke', 'half-session', '--yes');
     expect({ code, errors }).toEqual({ code: 0, errors: '' });
   });
 
-  test.each(['resign', 'release --force'])('%s: a Lease of another program', async (command) => {
+  test.each(['resign', 'release --force'])('%s: if the Lease belongs to another program', async (command) => {
     const name = `foreign-to-${command.slice(0, 7)}`;
     await fixture().create({ metadata: { name }, spec: { holderIdentity: 'somebody' } });
     expectError(await fixture().run(...command.split(' '), name, '--yes'), 73, new RegExp(name));
@@ -124,7 +124,7 @@ describe('what goes wrong is told in one line', () => {
     'resize x --permits 1.5 --yes',
     'resize x --permits 1e3 --yes',
     'resize x --permits 1000001 --yes',
-  ])('wrong usage: %s', async (line) => {
+  ])('for invalid usage: %s', async (line) => {
     const [command = '', ...words] = line.split(' ');
     const { code, output, errors } = await fixture().run(command, ...words);
     expect({ code, output }).toEqual({ code: 64, output: '' });
@@ -133,14 +133,14 @@ describe('what goes wrong is told in one line', () => {
   });
 
   test.each(['orders-0:7118:7118', 'https://orders-0', '0.0.0.0', ''])(
-    'server: nobody can reach %j',
+    'server: if --advertise is the invalid address %j',
     async (advertise) => {
       const finished = await fixture().run('server', 'orders', '--advertise', advertise);
       expectError(finished, 64, /: --advertise is .*\[fd00::7\]:30718\n$/);
     },
   );
 
-  test('server: the port of the metrics as that of the locks', async () => {
+  test('server: as a warning, if --advertise has the metrics port', async () => {
     const port = String(await freePort());
     const ports = ['--http-port', port, '--advertise', `127.0.0.1:${port}`];
     const server = fixture().start('server', 'orders', '--port', '0', ...ports);

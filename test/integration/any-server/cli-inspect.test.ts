@@ -10,7 +10,7 @@ let holder: Client;
 let waiter: Client;
 
 const LOCK = 'nightly report / EU';
-/** Nothing lapses while this machine is busy. */
+/** Long enough that no session or term expires on a busy machine. */
 const LONG_SECONDS = 90;
 
 beforeAll(async () => {
@@ -41,7 +41,7 @@ function json<T>(...words: readonly string[]): Promise<T> {
 }
 
 describe('leasehold ls', () => {
-  test('lists locks by their own names, elections and sessions', async () => {
+  test('lists locks under their original names, as well as elections and sessions', async () => {
     const { code, output, errors } = await fixture().run('ls');
     expect({ code, errors }).toEqual({ code: 0, errors: '' });
     expect(output).toMatch(/^LOCK +HOLDER +STATE +HELD +WAITERS +LONGEST$/m);
@@ -53,7 +53,7 @@ describe('leasehold ls', () => {
     expect(output).not.toMatch(/heartbeat|half-written|\u001b/);
   });
 
-  test('shows one kind, or Leases of others too, or those that a selector chooses', async () => {
+  test('filters by --kind and by label selector, and includes foreign Leases with --kind all', async () => {
     const kinds = async (...words: string[]): Promise<string[]> =>
       (await json<{ items: View[] }>('ls', ...words)).items.map(
         ({ kind, lease }) => `${kind} ${lease}`,
@@ -70,7 +70,7 @@ describe('leasehold ls', () => {
     expect(errors).toMatch(/^leasehold: no lock, .* has the labels app=none\n$/);
   });
 
-  test('lists all namespaces, and says when there is nothing', async () => {
+  test('lists all namespaces with -A, and prints a message if a namespace is empty', async () => {
     const { cluster, namespace, environment } = fixture();
     const all = await Program.start(['ls', '-A'], environment).finished;
     expect(all.output).toMatch(new RegExp(`^${namespace} +controller +leader`, 'm'));
@@ -85,7 +85,7 @@ describe('leasehold ls', () => {
 });
 
 describe('leasehold describe', () => {
-  test('tells of a lock its holder, session and queue, by either name', async () => {
+  test('shows the holder, session and queue of a lock, given its name or the name of its Lease', async () => {
     const { output } = await fixture().run('describe', LOCK);
     expect(output).toMatch(/^Lock +nightly report \/ EU$/m);
     expect(output).toMatch(/^Holder +holding-[0-9a-f]{8}$/m);
@@ -97,7 +97,7 @@ describe('leasehold describe', () => {
     expect(await json<LockView>('describe', lease)).toMatchObject({ kind: 'Lock', name: LOCK });
   });
 
-  test('says how to unblock a lock whose holder cannot be read', async () => {
+  test('shows how to unblock a lock whose holder entry cannot be parsed', async () => {
     const { output, code } = await fixture().run('describe', 'blocked');
     expect(code).toBe(0);
     expect(output).toMatch(/^Holder +unreadable: annotation holder\.leasehold\.dev\/x-1$/m);
@@ -106,7 +106,7 @@ describe('leasehold describe', () => {
     );
   });
 
-  test('tells the Events about it', async () => {
+  test('shows the Events about the Lease', async () => {
     const { cluster, namespace } = fixture();
     await cluster.expect('POST', `/api/v1/namespaces/${namespace}/events`, {
       metadata: { name: 'controller.1' },
@@ -124,8 +124,8 @@ describe('leasehold describe', () => {
     });
   });
 
-  test('suggests names when there is none such', async () => {
-    // Other tests have locks and jobs named nightly in their namespaces.
+  test('suggests similar names if the name is not found', async () => {
+    // Do not search for "nightly": other tests use that name in their namespaces.
     expect(await fixture().run('describe', 'report / EU')).toEqual({
       code: 66,
       signal: null,

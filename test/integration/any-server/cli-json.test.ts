@@ -5,13 +5,13 @@ import type { Lease } from '../../../src/protocol/lease.ts';
 
 const fixture = useSharedFixture();
 const PAGE = 'docs/cli-json.md';
-/** Of each item of a list, and of each result. */
+/** The fields that every list item has, and the fields that every command result has. */
 const ITEM = ['kind', 'namespace', 'name', 'lease'];
 const RESULT = ['apiVersion', 'kind', 'namespace'];
 
 type Document = Record<string, unknown>;
 
-/** What programs may rely on: a field that is renamed, or that nobody has documented, fails here. */
+/** Checks that the output has exactly the documented fields, so that a renamed or undocumented field fails the test. */
 function expectFields(documents: readonly object[], documented: readonly string[]): void {
   const found = new Set(documents.flatMap((document) => Object.keys(document)));
   expect([...found].sort()).toEqual([...new Set(documented)].sort());
@@ -50,7 +50,7 @@ beforeAll(async () => {
   await make('heartbeat', {}, { holderIdentity: 'somebody', ...times });
 });
 
-describe('the docs name each field of', () => {
+describe('docs/cli-json.md documents every JSON field of', () => {
   test('ls and describe', async () => {
     const list = await json(0, 'ls', '--kind', 'all');
     expectFields([list], fieldsFrom(PAGE, '`leasehold ls -o json` prints one `List`'));
@@ -110,7 +110,7 @@ describe('the docs name each field of', () => {
   });
 
   test('doctor', async () => {
-    // Its exit code depends on what it finds.
+    // Ignore the exit code, which depends on the findings.
     const { output } = await fixture().run('doctor', '-o', 'json');
     const diagnosis = JSON.parse(output) as { findings: Document[] };
     const documented = fieldsFrom(PAGE, '`doctor` (`kind: Diagnosis`)');

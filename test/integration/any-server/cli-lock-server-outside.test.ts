@@ -13,14 +13,14 @@ import { client } from '../../../harness/cluster/helpers.ts';
 const fixture = useSharedFixture();
 let outside: Outside;
 let held: Held;
-/** Whether new connections to the addresses of the servers get there, as those of applications do. */
+/** Whether new direct connections to the servers' advertised addresses succeed. */
 let areReachable = true;
 
 /**
- * Starts a lock server, and returns when it is known.
+ * Starts a lock server and waits until it serves. Returns a function that stops it.
  *
- * @param pod - where it runs, if that is a Pod
- * @param turnAway - what happens to connections while it cannot be reached
+ * @param pod - the Pod in which it runs, if any
+ * @param turnAway - handles incoming connections while the server is unreachable
  */
 async function startServer(
   name: string,
@@ -55,7 +55,7 @@ async function startServer(
   };
 }
 
-/** Starts a command on a machine that reaches only the API server. */
+/** Starts a command as if on a machine that can reach only the API server. */
 async function start(words: readonly string[], environment = {}): Promise<Program> {
   const { namespace } = fixture();
   const KUBECONFIG = await fixture().file(renderKubeconfig(outside.url, '', {}));
@@ -96,8 +96,8 @@ beforeEach(() => {
   outside.forwarding.refuse = () => undefined;
 });
 
-describe('where the Pods of lock servers cannot be reached', () => {
-  test('commands ask them through the API server', async () => {
+describe('when the Pods of lock servers are not directly reachable', () => {
+  test('commands connect by port forwarding through the API server', async () => {
     const [listed, diagnosis] = await Promise.all([
       run(['ls', '--server', 'orders']),
       run(['doctor', '--verbose']),
@@ -108,7 +108,7 @@ describe('where the Pods of lock servers cannot be reached', () => {
     await eventually('the end of all connections', () => outside.forwarding.open === 0);
   });
 
-  test('a watch goes on after its connections were cut', async () => {
+  test('a watch continues after its connections were cut', async () => {
     const watching = await start(['watch', 'order-17', '--server', 'orders']);
     await watching.said(/watching lock/);
     outside.forwarding.cut();
@@ -118,7 +118,7 @@ describe('where the Pods of lock servers cannot be reached', () => {
     await eventually('the end of all connections', () => outside.forwarding.open === 0);
   });
 
-  test('the error has the words of the kubelet', async () => {
+  test('a failed port forward is reported with the error message of the kubelet', async () => {
     const { ports } = outside.forwarding;
     const all = [...ports];
     ports.clear();
@@ -128,7 +128,7 @@ describe('where the Pods of lock servers cannot be reached', () => {
     expect(errors).toMatch(/127\.0\.0\.1:\d+: error forwarding port: orders-\d:\d+: connection /);
   });
 
-  test('the error names the missing permission once', async () => {
+  test('a missing port-forward permission is reported once', async () => {
     const message = 'User "jane" cannot create resource "pods/portforward"';
     outside.forwarding.refuse = () => ({ status: 403, message });
     const { code, errors } = await run(['ls', '--server', 'orders']);
@@ -140,7 +140,7 @@ describe('where the Pods of lock servers cannot be reached', () => {
     );
   });
 
-  test('nothing is forwarded to a server outside of Pods, nor for a command inside of one', async () => {
+  test('no port is forwarded if the server is not in a Pod, or if the command runs in a Pod', async () => {
     const before = outside.forwarding.requests.length;
     const [toOther, inPod] = await Promise.all([
       run(['ls', '--server', 'elsewhere']),

@@ -39,7 +39,7 @@ beforeAll(async () => {
   };
 });
 
-/** Runs it until all parts of the locks have a server, and the output is as expected. */
+/** Repeats the command until every partition has a server and the output satisfies `isReady`. */
 function served(
   isReady: (output: string) => boolean,
   ...words: readonly string[]
@@ -60,7 +60,7 @@ function expectFields(document: object | undefined, documented: readonly string[
 }
 
 describe('the locks of a lock server', () => {
-  test('are listed as others are', async () => {
+  test('are listed in the same format as locks in Leases', async () => {
     const { output } = await served(() => true, 'ls', '--server', 'orders');
     expect(output).toMatch(/^LOCK +HOLDER +STATE +HELD +WAITERS +LONGEST$/m);
     expect(output).toMatch(/^order\/17 +holding-[0-9a-f]{8} +held +\d\w* +1 +\d\w*$/m);
@@ -73,7 +73,7 @@ describe('the locks of a lock server', () => {
     expect(list.items[0]).toMatchObject({ name: 'order/17', lease: null, holding: 1, waiting: 1 });
   });
 
-  test('are listed in the Pod of an application, which may not list Leases', async () => {
+  test('can be listed with the Role of an application, which may not list Leases', async () => {
     const { cluster, namespace } = fixture();
     const application = ['--kubeconfig', await applicationKubeconfig(cluster, namespace)];
     const { output } = await served(() => true, 'ls', '--server', 'orders', ...application);
@@ -97,7 +97,7 @@ describe('the locks of a lock server', () => {
     });
   });
 
-  test('are pointed to where nobody holds the lock in a Lease, and the other way round', async () => {
+  test('are suggested if a lock is not found in Leases, and vice versa', async () => {
     const { namespace } = fixture();
     const hints = async (...words: string[]): Promise<string[]> => {
       const { code, errors } = await served(() => true, ...words);
@@ -120,7 +120,7 @@ describe('the locks of a lock server', () => {
     expect(await hints('describe', 'order-99', '--server', 'orders')).toEqual(inLease);
   });
 
-  onlyIf(!isEmbedded).test('are pointed to nobody who may not list Leases', async () => {
+  onlyIf(!isEmbedded).test('are not suggested to a user who may not list Leases', async () => {
     const { cluster, namespace } = fixture();
     const application = ['--kubeconfig', await applicationKubeconfig(cluster, namespace)];
     expect(await fixture().run('release', 'order-99', '--ask', ...application)).toMatchObject({
@@ -129,7 +129,7 @@ describe('the locks of a lock server', () => {
     });
   });
 
-  test('are not mixed with those by which servers divide their work', async () => {
+  test('that are internal to the servers appear in watch only with --kind all', async () => {
     const watch = async (...words: string[]): Promise<Program> => {
       const program = fixture().start('watch', ...words);
       await program.said(/watching namespace/);
@@ -147,7 +147,7 @@ describe('the locks of a lock server', () => {
     expect(output.replace(/^.* session-(began|ended) .*\n/gm, '')).toBe('');
   });
 
-  test('are asked for and taken, and a watch shows it', async () => {
+  test('support release --ask and release --force, and watch shows the new grant', async () => {
     const words = ['order/17', '--server', 'orders'];
     const watching = fixture().start('watch', ...words);
     await watching.said(/watching lock/);
@@ -177,7 +177,7 @@ describe('the locks of a lock server', () => {
 });
 
 describe('the Leases of a lock server', () => {
-  test('are one line, unless all are wanted', async () => {
+  test('are listed as one row, except with --kind all', async () => {
     const { output } = await served((text) => /16 of 16/.test(text), 'ls');
     expect(output).toMatch(/^orders +serving +2 +16 of 16$/m);
     expect(output).not.toMatch(/^LOCK +HOLDER|orders\.server\.|OTHER/m);
@@ -192,7 +192,7 @@ describe('the Leases of a lock server', () => {
     expect(described.output).toMatch(/^ {2}\S+: 127\.0\.0\.1:\d+, \d+ parts?$/m);
   });
 
-  test('cannot be taken by mistake', async () => {
+  test('are rejected by exec, release and resize', async () => {
     const refused = { code: 73, errors: expect.stringMatching(/lock server orders/) as string };
     const part = 'orders.server.shard-7';
     expect(await fixture().run('exec', part, '--', 'true')).toMatchObject(refused);
@@ -201,13 +201,13 @@ describe('the Leases of a lock server', () => {
     );
     expect(await fixture().run('release', part, '--force', '--yes')).toMatchObject(refused);
     expect(await fixture().run('resize', part, '--permits', '2', '--yes')).toMatchObject(refused);
-    // Without such a server it is a name as any other.
+    // If no such lock server exists, this is an ordinary lock name.
     expect(await fixture().run('exec', 'x.server.shard-7', '--', 'true')).toMatchObject({
       code: 0,
     });
   });
 
-  test('tell the doctor and completion of it', async () => {
+  test('let doctor and shell completion discover the server', async () => {
     const { output } = await served(
       (text) => /2 servers of orders can/.test(text),
       ...['doctor', '--verbose'],
@@ -218,12 +218,12 @@ describe('the Leases of a lock server', () => {
   });
 });
 
-test('the doctor misses servers', async () => {
+test('doctor warns if only one lock server runs, and fails if none runs', async () => {
   const [first, second] = servers;
   await first?.end();
   const one = await served((text) => /single server/.test(text), 'doctor');
   expect(one.output).toMatch(/^warning +a single server of orders runs/m);
-  // Applications could not reach one that somebody starts on a laptop.
+  // Do not suggest starting a server locally: applications could not reach it.
   expect(one.output).not.toContain('leasehold server');
   expect(one.output).toMatch(/kubectl get deployments,pods/);
   await second?.end();

@@ -7,7 +7,7 @@ import { client } from '../../../harness/cluster/helpers.ts';
 const fixture = useFixture();
 const SHOW = 'echo "pid $$ $LEASEHOLD_FENCE"';
 
-/** A process that holds the lock until it is told to end; resolves once it does. */
+/** Starts a process that holds the lock until it reads a line. Resolves once the lock is held. */
 async function holder(lock: string, ...options: readonly string[]): Promise<Program> {
   const program = fixture().start('exec', lock, ...options, '--', 'sh', '-c', `${SHOW}; read line`);
   await program.printed(/pid \d+ \d+\n/);
@@ -19,7 +19,7 @@ async function sessionOf(lock: string): Promise<string> {
 }
 
 describe('release', () => {
-  test('takes the lock from its holder, which ends its command, and grants to the next', async () => {
+  test('--force evicts the holder, which kills its command, and grants the lock to the next waiter', async () => {
     const first = await holder('taken');
     const next = fixture().start('exec', 'taken', '--', 'sh', '-c', `${SHOW}; read line`);
     await eventually('a waiter', () => fixture().waiters('taken'));
@@ -33,7 +33,7 @@ describe('release', () => {
     expect(await next.goOn()).toMatchObject({ code: 0 });
   });
 
-  test('asks the holder with --ask, which says so and goes on', async () => {
+  test('--ask notifies the holder, which prints the request and keeps running', async () => {
     const program = await holder('asked-for', '--metadata', 'why=a report');
     const words = ['release', 'asked-for', '--ask', '--reason', 'a deployment waits', '--yes'];
     const asked = await fixture().run(...words, '-o', 'json');
@@ -80,7 +80,7 @@ describe('release', () => {
     await cluster.deleteNamespace(elsewhere);
   });
 
-  test('sends nobody who asks for the lock of a job to its Lease', async () => {
+  test('suggests describe, and not deleting the Lease, if the name belongs to a scheduled job', async () => {
     const { cluster, namespace } = fixture();
     const { leasehold } = await client(cluster, namespace);
     const job = leasehold.once('nightly', { cron: '0 0 1 1 *', atMost: '1m' });
@@ -94,7 +94,7 @@ describe('release', () => {
     await running;
   });
 
-  test('does nothing without --force, without a yes, and in a dry run', async () => {
+  test('changes nothing without --force, without confirmation, or in a dry run', async () => {
     const program = await holder('kept');
     const before = await fixture().mustLease('kept');
     const unforced = await fixture().run('release', 'kept');
@@ -117,7 +117,7 @@ describe('release', () => {
     expect(await program.goOn()).toMatchObject({ code: 0 });
   });
 
-  test('removes a holder that cannot be read, by its name', async () => {
+  test('removes an unreadable holder that is selected with --attempt', async () => {
     const annotations = { 'holder.leasehold.dev/0a-1': 'v=1 x' };
     await fixture().create({ metadata: { name: 'garbled', annotations } });
     const asked = await fixture().run('release', 'garbled', '--ask', '--yes');
@@ -131,7 +131,7 @@ describe('release', () => {
 });
 
 describe('revoke', () => {
-  test('frees all locks of a process that was killed, long before its ttl', async () => {
+  test('frees all locks of a session without waiting for its TTL', async () => {
     const { cluster, namespace } = fixture();
     const dead = await client(cluster, namespace, { ttl: '3600s' });
     await dead.leasehold.lock('one').acquire();
@@ -154,7 +154,7 @@ describe('revoke', () => {
     await dead.leasehold.close();
   });
 
-  test('leaves alone what is no session', async () => {
+  test('rejects a Lease that is not a session', async () => {
     const program = await holder('a-lock');
     const lock = await fixture().run('revoke', 'a-lock', '--yes');
     expect(lock.code).toBe(73);
@@ -165,7 +165,7 @@ describe('revoke', () => {
 });
 
 describe('resize', () => {
-  test('lets waiters in, and says what it does before that', async () => {
+  test('previews the change, and admits waiters when the limit is raised', async () => {
     const { cluster, namespace } = fixture();
     const { leasehold } = await client(cluster, namespace);
     const semaphore = leasehold.semaphore('gpu', { permits: 2 });
@@ -196,7 +196,7 @@ describe('resize', () => {
     expect(metadata.annotations).toEqual({ 'leasehold.dev/permits': 'limit=3 stated=2' });
   });
 
-  test('makes the Lease where nobody is in it, and takes all of it back', async () => {
+  test('creates the Lease of an unused semaphore, and deletes it when the resize is undone', async () => {
     const words = ['resize', 'Gpu / EU', '--yes', '--permits'];
     const unstated = await fixture().run(...words, '5');
     expect(unstated).toMatchObject({ code: 66, output: '' });

@@ -40,7 +40,7 @@ test('revoke reports that the session still renews', async () => {
   expect(await program.finished).toMatchObject({ code: 79 });
 });
 
-test('resign ends a term in order: the command ends first, and then the next candidate leads', async () => {
+test('resign ends a term gracefully: the command exits first, and then the next candidate leads', async () => {
   const script = `trap 'echo ended; exit' TERM; ${SHOW}; while :; do sleep 0.05; done`;
   const words = (identity: string, command: string): string[] => [
     ...['elect', 'orderly', '--lease-duration', '30s', '--renew-deadline', '20s'],
@@ -49,7 +49,7 @@ test('resign ends a term in order: the command ends first, and then the next can
   const first = fixture().start(...words('one', script));
   await first.printed(/pid/);
   const second = fixture().start(...words('two', `${SHOW}; read line`));
-  // Its watchdog is started when it begins to stand.
+  // The watchdog is spawned when the campaign starts.
   await eventually('the campaign', () => childrenOf(second.pid).length === 1);
   const timeout = ['--timeout', '60s'];
   const resigned = await fixture().run('resign', 'orderly', '--to', 'two', '--yes', ...timeout);
@@ -69,7 +69,7 @@ test('resign ends a term in order: the command ends first, and then the next can
   expect(await second.goOn()).toMatchObject({ code: 0 });
 });
 
-test('resign leaves the command all the time that it takes to end', async () => {
+test('after resign, the leader keeps renewing until its command has exited', async () => {
   const script = `trap 'echo asked; read line; echo "finished $line"; exit' TERM; ${SHOW}; while :; do sleep 0.05; done`;
   const leader = fixture().start('elect', 'busy', ...TIMES, '--', 'sh', '-c', script);
   await leader.printed(/pid/);
@@ -88,7 +88,7 @@ test('resign leaves the command all the time that it takes to end', async () => 
 });
 
 // The remaining processes are killed after about one lease duration.
-test('resign does not wait for what the command leaves running', async () => {
+test('resign succeeds even if a child process of the command ignores SIGTERM', async () => {
   const stubborn = `trap '' TERM; while :; do sleep 0.05; done`;
   const script = `(${stubborn}) & ${SHOW}; wait`;
   const leader = fixture().start('elect', 'leaving', ...TIMES, '--', 'sh', '-c', script);

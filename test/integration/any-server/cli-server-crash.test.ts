@@ -14,7 +14,7 @@ afterEach(async () => {
   started = [];
 });
 
-/** Nobody waits for its ttl, which is longer than any test. */
+/** Starts a server whose TTL is longer than any test, so that no test can pass by waiting for it to expire. */
 async function startServer(): Promise<{ program: Program; server: number }> {
   const program = fixture().serve('orders', '--ttl', '600s');
   started.push(program);
@@ -29,7 +29,7 @@ function allServedBy(count: number): Promise<unknown> {
   });
 }
 
-test('a lock server that is killed is proven dead, and serves again', async () => {
+test('the supervisor revokes the session of a killed lock server and restarts it', async () => {
   const { program, server } = await startServer();
   await startServer();
   await allServedBy(2);
@@ -45,7 +45,7 @@ test('a lock server that is killed is proven dead, and serves again', async () =
   await allServedBy(1);
 });
 
-test('a lock server that cannot have its port ends, and does not start again', async () => {
+test('a lock server whose port is in use exits, and is not restarted', async () => {
   const other = createServer().listen(0);
   const port = String((other.address() as AddressInfo).port);
   const { code, errors } = await fixture().serve('taken', '--port', port).finished;
@@ -56,7 +56,7 @@ test('a lock server that cannot have its port ends, and does not start again', a
   });
 });
 
-test('a lock server ends in order by a signal, also if an init sends it to all processes', async () => {
+test('a lock server shuts down gracefully even if both it and its supervisor receive SIGTERM', async () => {
   const { program, server } = await startServer();
   process.kill(server, 'SIGTERM');
   const { code, errors } = await program.end();
@@ -64,23 +64,23 @@ test('a lock server ends in order by a signal, also if an init sends it to all p
   expect((await fixture().run('ls', '--kind', 'session')).output).toBe('');
 });
 
-test('a second signal ends a lock server that does not react', async () => {
+test('a second signal kills an unresponsive lock server', async () => {
   const { program, server } = await startServer();
   process.kill(server, 'SIGSTOP');
   program.child.kill('SIGINT');
   const { code } = await program.end();
-  // Two signals that arrive together have no order.
+  // Two signals that are sent together may be delivered in either order.
   expect([130, 143]).toContain(code);
   expect(isAlive(server)).toBe(false);
 });
 
-test('a lock server ends in order if its supervisor is killed', async () => {
+test('a lock server shuts down gracefully if its supervisor is killed', async () => {
   const { program, server } = await startServer();
   const environment = readFileSync(`/proc/${String(server)}/environ`, 'utf8');
   expect(await program.end('SIGKILL')).toMatchObject({ signal: 'SIGKILL' });
   await eventually('the end of the server', () => !isAlive(server));
   expect((await fixture().run('ls', '--kind', 'session')).output).toBe('');
-  // Nobody was left to remove it.
+  // The killed supervisor could not remove its temporary directory.
   const [, directory = ''] = /LEASEHOLD_SUPERVISOR=\d+:([^\0]+)/.exec(environment) ?? [];
   rmSync(directory, { recursive: true });
 });
@@ -93,7 +93,7 @@ test('a lock server accepts only as many connections as its memory limit allows'
   const sockets: TLSSocket[] = [];
   // The server closes silent connections after some seconds, so a slow machine may need more than 186.
   while (!received.includes('refused') && sockets.length < 2_000) {
-    // The certificate is made by the server that the test has started.
+    // The server under test has a self-signed certificate.
     const socket = connect({ host: '127.0.0.1', port: Number(port), rejectUnauthorized: false });
     sockets.push(socket);
     socket.on('data', (bytes: Buffer) => (received += String(bytes))).on('error', () => undefined);

@@ -6,7 +6,7 @@ import { eventually } from '../../../harness/process/program.ts';
 
 const fixture = useFixture();
 
-test('a lock server on a laptop takes no locks from Pods that it cannot reach', async () => {
+test('a lock server outside the cluster exits without taking partitions if it cannot reach the servers in Pods', async () => {
   const { kubeconfig } = await fixture().pod('orders-1', 'orders', applicationRules());
   const address = ['--advertise', `127.0.0.1:${String(await freePort())}`];
   // The server outside gives up after this TTL.

@@ -17,7 +17,7 @@ interface Sidecar {
   readonly port: string;
 }
 
-/** Its ttl outlasts what a busy machine takes. */
+/** Starts a sidecar with a TTL that is long enough for a busy machine. */
 async function start(): Promise<Sidecar> {
   const program = fixture().start('sidecar', '--port', '0', '--ttl', '60s');
   const [, port = ''] = await program.said(/127\.0\.0\.1:(\d+)\n/);
@@ -36,7 +36,7 @@ interface Options {
   readonly to?: Sidecar;
 }
 
-/** Asks as a program in another language: `POST /locks/x`. */
+/** Sends an HTTP request to the sidecar, given as in `POST /locks/x`. */
 async function ask(what: string, { headers = {}, body = '', to = sidecar }: Options = {}) {
   const [method = '', path = ''] = what.split(' ');
   const asking = request({ host: '127.0.0.1', port: to.port, method, path, headers });
@@ -48,7 +48,7 @@ async function ask(what: string, { headers = {}, body = '', to = sidecar }: Opti
   return { status: answer.statusCode, headers: answer.headers, text: told, json };
 }
 
-test('tells the operator that its own end proves nothing about its programs', async () => {
+test('the sidecar marks its Leases with container `*`, so that the operator does not reclaim them when it exits', async () => {
   await ask('POST /locks/relied?id=relied');
   await eventually('a term', async () => (await ask('GET /leader/led')).status === 200);
   const session = (await fixture().mustLease('relied')).spec?.holderIdentity ?? '';
@@ -59,7 +59,7 @@ test('tells the operator that its own end proves nothing about its programs', as
   await ask('DELETE /locks/relied/relied');
 });
 
-test('a program shares a lock with a Node client', async () => {
+test('an HTTP client of the sidecar and a Node client contend for the same lock', async () => {
   const taken = await ask('POST /locks/shared%2Fa?id=first&metadata=%7B%22job%22%3A7%7D');
   expect(taken).toMatchObject({
     status: 200,
@@ -91,7 +91,7 @@ test('a program shares a lock with a Node client', async () => {
   await ask('DELETE /locks/shared%2Fa/second');
 });
 
-test('a program that gives up leaves the queue', async () => {
+test('an HTTP client that disconnects is removed from the queue', async () => {
   const held = await node.leasehold.lock('left').acquire();
   const asking = request({ port: sidecar.port, method: 'POST', path: '/locks/left?wait=4m' });
   asking.on('error', () => undefined);
@@ -103,7 +103,7 @@ test('a program that gives up leaves the queue', async () => {
   await held.release();
 });
 
-test('tells who leads, and stands for the election itself', async () => {
+test('GET /leader makes the sidecar a candidate and returns the leader', async () => {
   const answer = await ask('GET /leader/reports');
   expect(answer.status).toBe(200);
   expect(answer.json.name).not.toBe('');
@@ -112,7 +112,7 @@ test('tells who leads, and stands for the election itself', async () => {
   expect((await fixture().mustLease('reports')).spec?.holderIdentity).toBeTruthy();
 });
 
-test('a program runs a tick that a Node client then skips', async () => {
+test('a Node client skips a tick that an HTTP client has already run', async () => {
   const started = await ask('POST /jobs/yearly?id=run&cron=0+0+1+1+*&atMost=10m&hold=4m');
   expect(started).toMatchObject({
     status: 200,
@@ -123,7 +123,7 @@ test('a program runs a tick that a Node client then skips', async () => {
   expect(await job.tryRun(() => 'ran')).toBeUndefined();
 });
 
-test('atLeast outlasts the release', async () => {
+test('a lock acquired with atLeast stays taken after its release', async () => {
   const take = 'POST /locks/once?wait=0&atLeast=1h';
   const { json } = await ask(take);
   expect(await ask(`DELETE /locks/once/${String(json.id)}`)).toMatchObject({ status: 200 });
@@ -137,7 +137,7 @@ describe('Pods that share localhost', () => {
   test.each([
     ['sidecar', '--port', '0'],
     ['elect', 'probed', '--http', '127.0.0.1:0'],
-  ])('the probe passes only on its own %s', async (...words) => {
+  ])('the probe passes only if the %s command at the port belongs to the same Pod', async (...words) => {
     const { namespace, environment } = fixture();
     const program = Program.start([...words, '-n', namespace], {
       ...environment,
@@ -161,7 +161,7 @@ describe('Pods that share localhost', () => {
     expect(await probe('own', String(port))).toMatchObject({ code: 1 });
   });
 
-  test('a sidecar grants no lock to an unknown program after one for another namespace wanted its port', async () => {
+  test('a sidecar rejects requests without a Pod UID after a sidecar for another namespace tried to use its port', async () => {
     const to = await start();
     const words = ['sidecar', '--port', to.port, '-n', 'default'];
     expect(await Program.start(words, fixture().environment).finished).toMatchObject({ code: 71 });
@@ -170,13 +170,13 @@ describe('Pods that share localhost', () => {
   });
 });
 
-test('describes itself', async () => {
+test('the sidecar serves its OpenAPI document and /healthz', async () => {
   const { json } = await ask('GET /openapi.json');
   expect(json).toEqual(JSON.parse(readPage('src/sidecar/openapi.json')));
   expect(await ask('GET /healthz')).toMatchObject({ status: 200, text: 'ok\n' });
 });
 
-describe('refuses', () => {
+describe('the sidecar rejects', () => {
   test.each([
     [400, 'INVALID_ARGUMENT', 'POST /locks/x', { body: 'hold=30s' }],
     [403, 'FORBIDDEN', 'GET /healthz', { headers: { host: 'attacker.example' } }],
@@ -186,18 +186,18 @@ describe('refuses', () => {
     [405, 'INVALID_ARGUMENT', 'PUT /locks/x', {}],
     [413, 'INVALID_ARGUMENT', 'POST /locks/x', { body: ' '.repeat(5_000_000) }],
     [431, 'INVALID_ARGUMENT', `GET /locks/${'x'.repeat(20_000)}`, {}],
-  ])('with %i and %s', async (status, code, what, options: Options) => {
+  ])('a bad request with status %i and code %s', async (status, code, what, options: Options) => {
     const refused = await ask(what, options);
     expect(refused).toMatchObject({ status, json: { code } });
     expect(refused.json.message).toMatch(/\w+ \w+/);
   });
 
-  test('with text, if the program asks for it', async () => {
+  test('a request with a plain-text error if the client accepts text/plain', async () => {
     const headers = { accept: 'text/plain' };
     expect((await ask('PUT /locks/x/unknown', { headers })).text).toMatch(/^LOST: .*\n$/);
   });
 
-  test('what is no HTTP', async () => {
+  test('input that is not HTTP', async () => {
     const socket = connectTo(Number(sidecar.port), '127.0.0.1');
     socket.write('lock x\r\n\r\n');
     expect(await text(socket)).toMatch(/^HTTP\/1\.1 400 .*"code":"INVALID_ARGUMENT"/s);
@@ -210,7 +210,7 @@ describe('refuses', () => {
   });
 });
 
-test('told to end, it takes no locks, and ends when programs have released theirs', async () => {
+test('after SIGTERM the sidecar grants no new locks, and exits once all held locks are released', async () => {
   const to = await start();
   await ask('POST /locks/ending?id=a&hold=4m', { to });
   const news = ask('GET /locks/ending/a?wait=4m', { to });
@@ -228,7 +228,7 @@ test('told to end, it takes no locks, and ends when programs have released their
   expect(held?.valid).toBe(true);
 });
 
-test('a second signal ends it at once', async () => {
+test('a second signal terminates the sidecar immediately', async () => {
   const to = await start();
   await ask('POST /locks/twice?id=a&hold=4m', { to });
   to.program.child.kill('SIGINT');

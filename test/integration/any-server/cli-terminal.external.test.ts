@@ -23,8 +23,8 @@ async function typeThrough(program: Program): Promise<void> {
   expect(await program.finished).toMatchObject({ code: 0 });
 }
 
-needs(TERMINAL).describe('in a terminal', () => {
-  test('the command has the terminal, and Ctrl-C is for it alone', async () => {
+needs(TERMINAL).describe('leasehold exec in a terminal', () => {
+  test('gives the terminal to the command, so that only the command receives Ctrl-C', async () => {
     const script =
       'trap "echo interrupted; exit 5" INT; test -t 0 && test -t 1 && echo up; read line';
     const program = start('ctrl-c', script);
@@ -37,7 +37,7 @@ needs(TERMINAL).describe('in a terminal', () => {
     await next.printed(/next/);
   });
 
-  test('the command reads from the terminal, in a process group of its own', async () => {
+  test('runs the command in its own foreground process group, where it can read input', async () => {
     const script =
       'set -- $(cat /proc/$$/stat); echo "leader $(($1 == $5)) foreground $(($5 == $8))"; read line; echo "got $line"';
     const program = start('reads', script);
@@ -47,11 +47,11 @@ needs(TERMINAL).describe('in a terminal', () => {
     expect(await program.finished).toMatchObject({ code: 0 });
   });
 
-  // Jobs of a shell have process groups of their own.
+  // A shell with job control runs each job in its own process group.
   test.each([
     ['the command', 'echo "pid $$"; exec sleep 1000'],
     ['jobs of a shell', 'set -m; sleep 1000 & echo "pid $!"; wait'],
-  ])('a deleted Lease ends %s there too', async (what, script) => {
+  ])('kills %s when the Lease is deleted', async (what, script) => {
     const program = start(what, script);
     const [, id] = await program.printed(/pid (\d+)/);
     await fixture().deleteLease(leaseName(what).lease);
@@ -59,18 +59,18 @@ needs(TERMINAL).describe('in a terminal', () => {
     expect(isAlive(Number(id))).toBe(false);
   });
 
-  test('Ctrl-Z does nothing where no shell could let the command go on', async () => {
+  test('ignores Ctrl-Z if there is no shell that could resume the command', async () => {
     await typeThrough(start('ctrl-z', ECHO));
   });
 
-  test('nor where what has started leasehold does not see it stop, as a script', async () => {
+  test('ignores Ctrl-Z if the parent process has no job control, as in a script', async () => {
     const { namespace, environment } = fixture();
     const words = ['exec', 'ctrl-z-in-script', '-n', namespace, '--', 'sh', '-c', ECHO];
     const within = ['run', '--', process.execPath, MAIN, ...words];
     await typeThrough(Program.startInTerminal(within, environment));
   });
 
-  test('a shell has the terminal back after Ctrl-Z, and lets the command go on with fg', async () => {
+  test('returns the terminal to the shell on Ctrl-Z, and resumes the command on fg', async () => {
     const { namespace, environment } = fixture();
     const shell = Program.spawn('script', ['-qefc', 'exec sh -i', '/dev/null'], {
       ...environment,
@@ -88,7 +88,7 @@ needs(TERMINAL).describe('in a terminal', () => {
     expect(await shell.finished).toMatchObject({ code: 3 });
   });
 
-  test('the command ends when the terminal is closed', async () => {
+  test('kills the command when the terminal is closed', async () => {
     const program = start('closed', 'echo "pid $$"; exec sleep 1000');
     const [, id] = await program.printed(/pid (\d+)/);
     program.child.kill('SIGKILL');
@@ -121,7 +121,7 @@ needs(TERMINAL).describe('in a terminal, leasehold', () => {
     expect(await program.finished).toMatchObject({ code: 79 });
   });
 
-  test('ls has colours, and none with NO_COLOR', async () => {
+  test('ls prints colours unless NO_COLOR is set', async () => {
     const { namespace, environment } = fixture();
     const labels = { 'leasehold.dev/role': 'lock' };
     const annotations = { 'holder.leasehold.dev/x-1': 'garbled' };

@@ -6,7 +6,7 @@ import { needs, TERMINAL } from '../../support/conditions.ts';
 const fixture = useFixture();
 
 needs(TERMINAL).test(
-  'a message that cannot be shown, after Ctrl-S, does not stop the renewals',
+  'renewals continue while terminal output is blocked by Ctrl-S',
   async () => {
     const ttlMs = 6_000;
     const { namespace, environment } = fixture();

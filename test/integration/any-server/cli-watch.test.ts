@@ -9,14 +9,14 @@ import { client } from '../../../harness/cluster/helpers.ts';
 
 const fixture = useFixture();
 
-/** Until it has listed: what comes after that it tells. */
+/** Starts `leasehold watch` and waits for its initial list. All later changes are reported. */
 async function watching(...words: string[]): Promise<Program> {
   const program = fixture().start('watch', ...words);
   await program.said(/watching/);
   return program;
 }
 
-test('tells what happens to a lock, and ends on SIGINT', async () => {
+test('watch prints the changes of a lock, and exits on SIGINT', async () => {
   const { cluster, namespace } = fixture();
   const program = await watching('watched', '-o', 'json');
   const one = await client(cluster, namespace, { identity: 'one' });
@@ -52,7 +52,7 @@ test('tells what happens to a lock, and ends on SIGINT', async () => {
   });
 });
 
-test('goes on after a restart of the API server, and tells nothing twice', async () => {
+test('watch resumes after an API server restart without repeating changes', async () => {
   let server = await ApiServer.start({ port: await freePort() });
   onTestFinished(() => server.stop());
   const elect = (leader: string): void => {
@@ -85,11 +85,11 @@ test('goes on after a restart of the API server, and tells nothing twice', async
   expect(lines.map((line) => (JSON.parse(line) as Change).process)).toEqual(['before', 'after']);
 });
 
-test('ends when its reader does', async () => {
+test('watch exits when its stdout is closed', async () => {
   const program = await watching('broken-pipe');
   program.child.stdout?.destroy();
   const one = await client(fixture().cluster, fixture().namespace, { identity: 'one' });
-  // It learns of that when it next has something to say.
+  // The process notices the closed pipe only on its next write.
   while (program.child.exitCode === null) {
     await one.leasehold.lock('broken-pipe').run(() => Promise.resolve());
   }

@@ -7,36 +7,36 @@ import { STUBBORN } from './stubborn.ts';
 const fixture = useFixture();
 
 /**
- * Whether the process stands still (`T`). A shell that was just starting a program waits for that (`D`), which has
- * been stopped.
+ * Whether the process is stopped (state `T`). State `D` counts too: a shell that was just spawning a child waits in
+ * that state for the stopped child.
  */
 function isStopped(id: number): boolean {
   const stat = readFileSync(`/proc/${String(id)}/stat`, 'latin1');
   return /^[TD]/.test(stat.slice(stat.lastIndexOf(')') + 2));
 }
 
-test('a command that heeds SIGTERM ends at once when exec was killed', async () => {
+test('the command receives SIGTERM immediately when exec is killed', async () => {
   const script = 'trap "echo cleaning; exit" TERM; echo up; while :; do sleep 0.05; done';
-  // By the ttl it would end long after this test.
+  // The TTL is far longer than the test, so its expiry cannot be what stops the command.
   const program = fixture().start('exec', 'heeds', '--ttl', '3600s', '--', 'sh', '-c', script);
   await program.printed(/up/);
   expect((await program.end('SIGKILL')).output).toBe('up\ncleaning\n');
 });
 
-test('a deleted Lease ends the command with SIGTERM, and the exit code says lost', async () => {
+test('deleting the Lease sends SIGTERM to the command, and exec exits with code 79', async () => {
   const script = 'trap "echo cleaning; exit 3" TERM; echo up; while :; do sleep 0.05; done';
   const program = fixture().start('exec', 'deleted', '--', 'sh', '-c', script);
   await program.printed(/up/);
   await fixture().deleteLease('deleted');
   const ended = await program.finished;
-  // The shell may comment on the end of its own child.
+  // The shell may print its own message about its terminated child.
   expect(ended).toMatchObject({ code: 79, output: 'up\ncleaning\n' });
   expect(`\n${ended.errors}`).toMatch(
     /\nleasehold: lock deleted was lost: .*; the command was ended\n$/,
   );
 });
 
-test('exec ends the command when the watchdog was killed, and gives the lock back', async () => {
+test('exec kills the command and releases the lock when the watchdog is killed', async () => {
   // The command is killed after a tenth of the TTL.
   const program = fixture().start('exec', 'unwatched', '--ttl', '30s', '--', 'sh', '-c', STUBBORN);
   const [, ...ids] = await program.printed(/pid (\d+) (\d+)\n/);
@@ -50,21 +50,21 @@ test('exec ends the command when the watchdog was killed, and gives the lock bac
 });
 
 test.each([
-  // They have process groups of their own.
+  // A shell with job control runs each job in its own process group.
   ['jobs of a shell', 0, 'set -m; sleep 1000 & echo "pid $!"'],
   [
     'a command whose watchdog could not tell any more that it had started it',
     70,
     'echo "pid $$"; kill -KILL $PPID; while :; do sleep 0.05; done',
   ],
-])('exec ends %s', async (what, code, script) => {
+])('exec kills %s', async (what, code, script) => {
   const program = fixture().start('exec', what, '--', 'sh', '-c', script);
   const [, id] = await program.printed(/pid (\d+)/);
   expect(await program.finished).toMatchObject({ code });
   expect(isAlive(Number(id))).toBe(false);
 });
 
-test('the watchdog does not end by the signals that are sent to everybody', async () => {
+test('the watchdog survives a SIGTERM that is sent to all processes', async () => {
   const script = 'trap "echo cleaning; exit 4" TERM; echo "pid $$"; while :; do sleep 0.05; done';
   const program = fixture().start('exec', 'everybody', '--', 'sh', '-c', script);
   const [, command] = await program.printed(/pid (\d+)/);
@@ -73,7 +73,7 @@ test('the watchdog does not end by the signals that are sent to everybody', asyn
   expect(await program.finished).toMatchObject({ code: 4 });
 });
 
-test('Ctrl-Z suspends the command too, and it goes on together with exec', async () => {
+test('Ctrl-Z suspends both exec and the command, and SIGCONT resumes both', async () => {
   const script = 'i=0; while :; do i=$((i+1)); echo "tick $i"; sleep 0.02; done';
   const program = fixture().start('exec', 'suspended', '--', 'sh', '-c', script);
   await program.printed(/tick 3\n/);

@@ -1,4 +1,4 @@
-/** Tests of `leasehold exec` in which a TTL runs out in real time. */
+/** Tests of `leasehold exec` in which a TTL expires in real time. */
 import { expect, onTestFinished, test } from 'vitest';
 import { monotonic } from '../../cluster/chaos/history.ts';
 import { StallWatch, stalledWithin } from '../../cluster/chaos/stalls.ts';
@@ -15,10 +15,10 @@ import { STUBBORN } from './stubborn.ts';
 
 const fixture = useFixture();
 const TTL_MS = 15_000;
-/** For tests that wait for its end. A holder that stalls for two seconds keeps its lock. */
+/** For tests that wait for the TTL to expire. It is long enough for a holder to survive a two-second stall. */
 const SHORT_TTL_MS = 6_000;
 
-/** Starts it, and resolves with the ids of the command and of its child. */
+/** Runs a command that ignores SIGTERM under the lock. Resolves with the PIDs of the command and its child. */
 async function startStubborn(
   lock: string,
   ttlMs = TTL_MS,
@@ -37,7 +37,7 @@ async function lastRenewal(lock: string): Promise<number> {
 
 const allGone = (ids: readonly number[]) => (): boolean => !ids.some(isAlive);
 
-test('the command and its children are gone within the ttl after exec was killed', async () => {
+test('the command and its children are killed within the TTL after exec is killed', async () => {
   const { program, ids } = await startStubborn('killed');
   const watch = new StallWatch();
   onTestFinished(() => watch.stop());
@@ -45,14 +45,14 @@ test('the command and its children are gone within the ttl after exec was killed
   program.child.kill('SIGKILL');
   await eventually('the end of the command', allGone(ids));
   const gone = Date.now();
-  // While the machine stands still nothing can be seen to end.
+  // Subtract stalls of the machine, during which the test cannot observe the exit.
   const stalled = stalledWithin(watch.stalls, killed, monotonic());
-  // Nobody renews any more: what is there is the last one.
+  // exec is dead, so the stored renewal is the last one.
   expect(gone - stalled - (await lastRenewal('killed'))).toBeLessThan(TTL_MS);
   expect((await program.finished).errors).toMatch(/^leasehold: leasehold itself is gone: .*\n$/);
 });
 
-test('a stopped exec loses its command before another can have the lock', async () => {
+test('if exec is stopped by SIGSTOP, its command is killed before another process gets the lock', async () => {
   const { program, ids } = await startStubborn('stopped', SHORT_TTL_MS);
   const probe = `${ids.map(sayIfAlive).join('; ')}; echo mine`;
   const next = fixture().start('exec', 'stopped', '--', 'sh', '-c', probe);
@@ -66,7 +66,7 @@ test('a stopped exec loses its command before another can have the lock', async 
 });
 
 test.each([false, true])(
-  'a deleted Lease ends even a command that ignores SIGTERM, with its watchdog stopped: %s',
+  'deleting the Lease kills a command that ignores SIGTERM (watchdog stopped: %s)',
   async (isStuck) => {
     const lock = `stubborn-${String(isStuck)}`;
     const { program, ids } = await startStubborn(lock, SHORT_TTL_MS);
@@ -78,7 +78,10 @@ test.each([false, true])(
   },
 );
 
-/** The stubborn command under two locks, and who has the outer one next: prints whether it still runs. */
+/**
+ * Runs a command that ignores SIGTERM under two nested locks, plus a waiter for the outer lock that prints whether the
+ * command still runs.
+ */
 async function startNested(
   lock: string,
 ): Promise<{ outer: Program; inner: number; next: Program }> {
@@ -92,13 +95,13 @@ async function startNested(
   return { outer, inner, next: fixture().start('exec', lock, '--', 'sh', '-c', probe) };
 }
 
-test('a command under two locks is gone before another can have the outer one', async () => {
+test('a command under nested locks is killed before another process gets the outer lock', async () => {
   const { outer, next } = await startNested('outer');
   outer.child.kill('SIGKILL');
   expect(await next.finished).toMatchObject({ code: 0, output: 'mine\n' });
 });
 
-test('nor is the outer one given back while the command of a killed inner exec runs', async () => {
+test('the outer lock is not released while the command of a killed inner exec still runs', async () => {
   const { inner, next } = await startNested('outlived');
   const watchdog = childOf(inner);
   process.kill(watchdog, 'SIGSTOP');
@@ -106,7 +109,7 @@ test('nor is the outer one given back while the command of a killed inner exec r
   expect(await next.finished).toMatchObject({ code: 0, output: 'mine\n' });
 });
 
-test('--try gets the lock of a holder that was killed, though nobody waits for it', async () => {
+test('--try eventually gets the lock of a killed holder, even if the lock has no waiters', async () => {
   const { program, ids } = await startStubborn('abandoned', SHORT_TTL_MS);
   program.child.kill('SIGKILL');
   await eventually('the end of the command', allGone(ids));

@@ -7,10 +7,10 @@ import { passesOn } from './passes-on.ts';
 
 const fixture = useFixture();
 
-/** Prints its process id, and goes on until it is ended. */
+/** A script that prints its PID and runs until it is killed. */
 const SLEEP = 'echo "pid $$"; exec sleep 1000';
 
-describe('leasehold exec, which gives the lock back,', () => {
+describe('leasehold exec releases the lock and', () => {
   afterEach(async () => {
     expect(await fixture().lease('passed-on')).toBeUndefined();
   });
@@ -19,7 +19,7 @@ describe('leasehold exec, which gives the lock back,', () => {
 });
 
 describe('leasehold exec', () => {
-  test('passes on arguments as they are', async () => {
+  test('passes arguments to the command unchanged', async () => {
     const words = ['--timeout', '--', 'a b', '', '$x', "'"];
     const { output, code } = await fixture().run(
       ...['exec', 'words', '--timeout', '10m', '--', 'printf', '[%s]', ...words],
@@ -27,7 +27,7 @@ describe('leasehold exec', () => {
     expect({ output, code }).toEqual({ code: 0, output: "[--timeout][--][a b][][$x][']" });
   });
 
-  test('tells the command which lock it holds, with a fence that grows', async () => {
+  test('passes the lock name and an increasing fence in the environment', async () => {
     const show = ['--', 'sh', '-c', 'echo "$LEASEHOLD_LOCK $LEASEHOLD_FENCE"'];
     const first = await fixture().run('exec', 'Any name / at all', ...show);
     const second = await fixture().run('exec', 'Any name / at all', ...show);
@@ -37,7 +37,7 @@ describe('leasehold exec', () => {
     expect(BigInt(one ?? 0)).toBeGreaterThan(0n);
   });
 
-  test('says in the record what runs, without its arguments', async () => {
+  test('records the program name in the metadata, without its arguments', async () => {
     const program = fixture().start('exec', 'told', '--', '/bin/sh', '-c', SLEEP, 'secret');
     await program.printed(/pid /);
     const { annotations } = (await fixture().mustLease('told')).metadata;
@@ -46,14 +46,14 @@ describe('leasehold exec', () => {
     await program.end();
   });
 
-  test('leaves it to the command what to do on a signal', async () => {
+  test('lets the command handle a signal itself', async () => {
     const script = 'trap "echo cleaning; exit 3" TERM; echo up; while :; do sleep 0.05; done';
     const program = fixture().start('exec', 'trap', '--', 'sh', '-c', script);
     await program.printed(/up/);
     expect(await program.end()).toMatchObject({ code: 3, output: 'up\ncleaning\n' });
   });
 
-  test('lets one of five run at a time', async () => {
+  test('runs five concurrent commands one at a time', async () => {
     const file = await fixture().file('');
     const script = `echo "in $$" >> ${file}; sleep 0.05; echo "out $$" >> ${file}`;
     const programs = [1, 2, 3, 4, 5].map(() =>
@@ -68,7 +68,7 @@ describe('leasehold exec', () => {
     }
   });
 
-  test('--try and --timeout give up, a signal ends a wait, and the next one gets it', async () => {
+  test('stops waiting on --try, --timeout or a signal, and a later waiter still gets the lock', async () => {
     const holder = fixture().start('exec', 'held', '--', 'sh', '-c', 'echo up; read line');
     await holder.printed(/up/);
     expect(await fixture().run('exec', 'held', '--try', '--', 'echo', 'no')).toEqual({
@@ -98,7 +98,7 @@ describe('leasehold exec', () => {
     expect(await next.finished).toMatchObject({ code: 0, output: 'mine\n' });
   });
 
-  test('gives the lock back only when the whole process group has ended', async () => {
+  test('releases the lock only after the whole process group has exited', async () => {
     const script = 'sleep 1000 & echo "pid $!"; exit 5';
     const program = fixture().start('exec', 'leftovers', '--', 'sh', '-c', script);
     const { code, output, errors } = await program.finished;
@@ -107,8 +107,8 @@ describe('leasehold exec', () => {
     expect(isAlive(Number(/pid (\d+)/.exec(output)?.[1]))).toBe(false);
   });
 
-  test('waits for the last of a pipeline', async () => {
-    // It waits for the end of the first, at which the pipe has no writer any more.
+  test('waits for the last process of a pipeline', async () => {
+    // The reader blocks until the writer exits and thereby closes the pipe.
     const pipe = join(fixture().directory, 'pipe');
     const script = `mkfifo ${pipe}; { read nothing; echo last; } < ${pipe} & exec 3> ${pipe}; exit 0`;
     expect(await fixture().run('exec', 'pipeline', '--', 'sh', '-c', script)).toEqual({
@@ -119,7 +119,7 @@ describe('leasehold exec', () => {
     });
   });
 
-  test('--verbose logs what happens as JSON lines', async () => {
+  test('--verbose logs events as JSON lines', async () => {
     const { errors, code } = await fixture().run('exec', 'verbose', '--verbose', '--', 'true');
     const lines = errors.trim().split('\n');
     const types = lines.map((line) => (JSON.parse(line) as { type: string }).type);
@@ -129,7 +129,7 @@ describe('leasehold exec', () => {
 });
 
 describe('leasehold --help', () => {
-  test('loads nothing that takes long', async () => {
+  test('loads no slow modules', async () => {
     const coverage = join(fixture().directory, 'coverage');
     const environment = { NODE_V8_COVERAGE: coverage };
     const help = await Program.spawn(process.execPath, [SOURCE, '--help'], environment).finished;
@@ -149,14 +149,14 @@ describe('leasehold --help', () => {
     ).toEqual([]);
   });
 
-  test('is printed by each command, and so is the version', async () => {
+  test('works for a subcommand, and --version works too', async () => {
     const manual = await Program.start(['exec', '--help'], {}).finished;
     expect(manual).toMatchObject({ code: 0, errors: '' });
     expect(manual.output).toMatch(/Examples\n/);
     expect(await Program.start(['--version'], {}).finished).toMatchObject({ code: 0 });
   });
 
-  test('ends quietly if nobody reads it, as before `| head`', async () => {
+  test('exits quietly if stdout is closed, as with `| head`', async () => {
     const manual = Program.start(['ls', '--help'], {});
     manual.child.stdout?.destroy();
     expect(await manual.finished).toMatchObject({ code: 141, errors: '' });

@@ -7,7 +7,7 @@ import type {
 } from '../../../src/index.ts';
 import type { Client } from '../../../harness/cluster/helpers.ts';
 
-/** Leads until it is asked to stop, again and again, until the client is closed. */
+/** Campaigns until the client is closed. In each term, it leads until it is asked to stop. */
 export function stands(
   { leasehold }: Client,
   name: string,
@@ -26,7 +26,7 @@ export function stands(
   return election;
 }
 
-/** The first leader that satisfies, past or to come. */
+/** Waits for the first leader, current or future, that satisfies the predicate. */
 export async function seen(
   election: Election,
   satisfies: (leader: Leader) => boolean,

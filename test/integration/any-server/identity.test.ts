@@ -9,8 +9,8 @@ import { leaseNames, readLease } from '../../../harness/cluster/helpers.ts';
 
 const fixture = useFixture();
 
-describe('identity', () => {
-  it('is the Pod of a pod-bound token, which owns the session in its own namespace', async () => {
+describe('connect()', () => {
+  it('uses the Pod of a pod-bound token as its identity, and as the session owner in the same namespace', async () => {
     const { cluster, namespace } = fixture();
     const { uid, kubeconfig } = await fixture().pod('billing-x2kq4', 'billing', applicationRules());
     const other = await cluster.createNamespace();
@@ -38,7 +38,7 @@ describe('identity', () => {
   });
 
   onlyIf(!isEmbedded).test(
-    'without permission is refused at connect, with the rule to add',
+    'fails without permissions, and reports the RBAC rule to add',
     async () => {
       const { namespace } = fixture();
       const { kubeconfig } = await fixture().pod('poor-1', 'poor');

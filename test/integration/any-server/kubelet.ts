@@ -1,7 +1,10 @@
 import { randomUUID } from 'node:crypto';
 import type { ApiClient } from '../../../harness/cluster/client.ts';
 
-/** As the kubelet does it: the container began an hour ago, and ended a second from now. */
+/**
+ * Reports a terminated container in the Pod status, like the kubelet. It started an hour ago and finishes one second
+ * from now.
+ */
 export async function reportEnd(
   client: ApiClient,
   namespace: string,

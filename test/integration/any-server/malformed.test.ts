@@ -3,7 +3,7 @@ import type { Lease } from '../../../src/protocol/lease.ts';
 import { useFixture } from '../../support/fixture.ts';
 import { client, leasePath, type Client } from '../../../harness/cluster/helpers.ts';
 
-/** Leases that strain what an API server stores, or the clock of a real process. */
+/** Tests with Leases that have extreme sizes, dates or durations. */
 
 const fixture = useFixture();
 
@@ -24,7 +24,7 @@ async function make(name: string, lease: Partial<Lease['metadata']>, spec?: obje
 const labels = { 'leasehold.dev/role': 'lock' };
 const future = '9999-01-01T00:00:00.000000Z';
 
-it('a holder whose ttl is 68 years is waited for', async () => {
+it('a waiter does not evict a holder whose TTL is 68 years', async () => {
   const entry =
     'v=1 session=gone-00000000 uid=00000000-0000-0000-0000-000000000000 ttl=2147483647 mode=exclusive';
   const annotations = { 'holder.leasehold.dev/0a-1': entry };
@@ -53,7 +53,7 @@ it.each([
   await leasehold.close();
 });
 
-it('a record full of the annotations of others gives a clear error, and no steal', async () => {
+it('acquire fails with API_ERROR, and the holder keeps the lock, if foreign annotations fill the Lease', async () => {
   const [holder, other] = [await user(), await user()];
   const held = await holder.leasehold.lock('full').acquire();
   const own = (await fixture().mustLease('full')).metadata.annotations ?? {};
@@ -71,7 +71,7 @@ it('a record full of the annotations of others gives a clear error, and no steal
   await Promise.all([holder, other].map(({ leasehold }) => leasehold.close()));
 });
 
-it('an election waits for a holder with a date in the far future by its own clock', async () => {
+it('a candidate waits one lease duration by its own clock if renewTime is in the far future', async () => {
   const spec = { holderIdentity: 'gone', leaseDurationSeconds: 1 };
   await make('odd-election', {}, { ...spec, acquireTime: future, renewTime: future });
   const { leasehold } = await user();

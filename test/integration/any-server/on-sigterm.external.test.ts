@@ -12,7 +12,7 @@ const fixture = useFixture();
 const ROOT = { description: 'root, to create a PID namespace', isMet: process.getuid?.() === 0 };
 
 needs(ROOT, installed('unshare', 'util-linux')).test(
-  'SIGTERM also ends the first process of a container',
+  'SIGTERM also terminates an application that runs as PID 1 of a container',
   async () => {
     const { cluster } = fixture();
     const namespace = await cluster.createNamespace();

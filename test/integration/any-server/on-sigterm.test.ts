@@ -8,7 +8,7 @@ import { leaseNames } from '../../../harness/cluster/helpers.ts';
 const APPLICATION = fileURLToPath(new URL('on-sigterm.ts', import.meta.url));
 const fixture = useFixture();
 
-/** The application in a namespace of its own, which works under its lock and is told to end. */
+/** Starts the application in a new namespace, waits until it holds its lock, and sends it SIGTERM. */
 async function told(
   ...more: string[]
 ): Promise<{ program: Program; leases: () => Promise<string[]> }> {
@@ -23,7 +23,7 @@ async function told(
   return { program, leases: () => leaseNames(cluster, namespace) };
 }
 
-test('SIGTERM lets the work end, gives everything up, and then ends the process', async () => {
+test('SIGTERM lets the work finish, releases everything, and then terminates the process', async () => {
   const { program, leases } = await told();
   expect(await leases()).toContain('work');
   program.child.stdin?.end();
@@ -32,7 +32,7 @@ test('SIGTERM lets the work end, gives everything up, and then ends the process'
   expect(await leases()).toEqual([]);
 });
 
-test('an application that listens itself hears it once, and ends when it likes', async () => {
+test('an application with its own SIGTERM handler receives the signal once, and decides when to exit', async () => {
   const { program, leases } = await told('listens');
   program.child.stdin?.end();
   expect(await program.finished).toMatchObject({ code: 0, signal: null, errors: '' });
@@ -42,7 +42,7 @@ test('an application that listens itself hears it once, and ends when it likes',
 });
 
 test.each([['signal-exit 3'], ['signal-exit 4'], ['signal-exit 3', 'signal-exit 4']])(
-  'SIGTERM does the same with %s, which is told of the end',
+  'SIGTERM still releases everything if %s is loaded, and its exit handler runs',
   async (...packages) => {
     const { program, leases } = await told('stays', ...packages);
     expect(await leases()).toContain('work');
@@ -54,10 +54,10 @@ test.each([['signal-exit 3'], ['signal-exit 4'], ['signal-exit 3', 'signal-exit 
 );
 
 test.each([[], ['signal-exit 3', 'signal-exit 4']])(
-  'a second SIGTERM ends the process at once, and its lock waits for the ttl',
+  'a second SIGTERM terminates the process immediately, without releasing its lock',
   async (...packages) => {
     const { program, leases } = await told(...packages);
-    // For a second it may be the first one, told twice.
+    // Repeat the signal, because one that arrives within a second counts as a duplicate of the first.
     const telling = setInterval(() => program.child.kill('SIGTERM'), 100);
     expect(await program.finished).toMatchObject({ code: null, signal: 'SIGTERM' });
     clearInterval(telling);

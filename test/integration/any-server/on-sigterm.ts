@@ -1,6 +1,6 @@
 /**
- * An application that lets the library release on SIGTERM. It works under a lock until it is told to
- * stop, and then until it may: when its input has ended.
+ * An application that uses `releaseOnSigterm`. It holds a lock until its signal aborts, and then until its stdin is
+ * closed.
  */
 import { once } from 'node:events';
 import { connect } from '../../../src/index.ts';
@@ -11,7 +11,7 @@ if (more.includes('listens')) process.once('SIGTERM', () => process.stdout.write
 if (more.includes('stays')) setInterval(() => undefined, 60_000);
 if (more.includes('signal-exit 3')) (await import('signal-exit-3')).default(told);
 if (more.includes('signal-exit 4')) (await import('signal-exit')).onExit(told);
-// Has nothing to release, and is done first.
+// A second client that has nothing to release, and therefore finishes closing first.
 await connect({ namespace, identity: 'idle', ttl: LONG_TTL, releaseOnSigterm: true });
 const leasehold = await connect({
   namespace,

@@ -17,7 +17,7 @@ const NEEDED = [
   { apiGroups: ['discovery.k8s.io'], resources: ['endpointslices'], verbs: ['list'] },
 ];
 
-/** An operator with the rights of these rules and no more; on the embedded server all have all. */
+/** Starts an operator that has only these RBAC rules. The embedded server does not enforce them. */
 async function startOperator(name: string, rules: typeof NEEDED): Promise<Program> {
   const { namespace } = fixture();
   const { kubeconfig } = await fixture().pod(name, name, rules);
@@ -40,7 +40,7 @@ async function labelled(): Promise<string[]> {
   return items.map(({ metadata }) => metadata.name).sort();
 }
 
-/** As the controller of EndpointSlices does it, which does not run here. */
+/** Writes an EndpointSlice in place of the EndpointSlice controller, which does not run in tests. */
 async function writeEndpoints(method: 'POST' | 'PUT', uids: readonly string[]): Promise<void> {
   const { cluster, namespace } = fixture();
   const path = `/apis/discovery.k8s.io/v1/namespaces/${namespace}/endpointslices`;
@@ -59,10 +59,10 @@ async function writeEndpoints(method: 'POST' | 'PUT', uids: readonly string[]): 
 }
 
 describe('leasehold operator --leader-label', () => {
-  test('labels the Pod of the leader, and the one that was until its Service has moved', async () => {
+  test('labels the Pod of the leader, and keeps the previous Pod labelled until the Service has switched', async () => {
     const { cluster, namespace } = fixture();
     const [first, second] = [await candidate('web-0'), await candidate('web-1')];
-    // The embedded server keeps no EndpointSlices.
+    // The embedded server does not support EndpointSlices.
     if (!isEmbedded) {
       await cluster.expect('POST', `/api/v1/namespaces/${namespace}/services`, {
         metadata: { name: 'leader' },
@@ -90,7 +90,7 @@ describe('leasehold operator --leader-label', () => {
     await first.leasehold.close();
   });
 
-  onlyIf(!isEmbedded).test('tells at the start what it may not do', async () => {
+  onlyIf(!isEmbedded).test('reports missing permissions at startup', async () => {
     const { namespace } = fixture();
     const refused = await (await startOperator('weak', [...OPERATOR_RULES, SERVICES])).finished;
     expect(refused).toMatchObject({ code: 77, output: '' });
@@ -102,7 +102,7 @@ describe('leasehold operator --leader-label', () => {
     );
   });
 
-  test('needs no more than a flag of leasehold elect', async () => {
+  test('is enabled for an election by leasehold elect --leader-label', async () => {
     const words = ['elect', 'flagged', '--leader-label', '--', 'true'];
     expect(await fixture().start(...words).finished).toMatchObject({ code: 0 });
     expect((await fixture().lease('flagged'))?.metadata.labels).toEqual({
@@ -110,7 +110,7 @@ describe('leasehold operator --leader-label', () => {
     });
   });
 
-  test('refuses a pattern of holders that names no Pod', async () => {
+  test('rejects a --holder-pattern without a group named pod', async () => {
     const words = ['operator', '--holder-pattern', '^(.+)$', '--port', '0'];
     const refused = await Program.start(words, fixture().environment).finished;
     expect(refused.code).toBe(64);

@@ -9,10 +9,10 @@ import { startSyncedOperator } from './synced-operator.ts';
 import { leasePath } from '../../../harness/cluster/helpers.ts';
 
 const fixture = useFixture();
-/** Whoever gets a lock in these tests does not get it by the ttl. */
+/** Longer than any test, so that no lock is freed by TTL expiry. */
 const TTL = '600s';
 
-/** A replica that looks after the namespace of this file, and is synced. */
+/** Starts an operator replica for this file's namespace, and waits until it has synced. */
 function startOperator(): ReturnType<typeof startSyncedOperator> {
   const { namespace, environment } = fixture();
   return startSyncedOperator(namespace, environment);
@@ -28,17 +28,17 @@ interface TestPod {
   readonly leasehold: Leasehold;
 }
 
-/** A Pod and, with its token, a process of it. */
+/** Creates a Pod and a client that uses the Pod's token. */
 async function pod(name: string): Promise<TestPod> {
   const { uid, kubeconfig } = await fixture().pod(name, 'application', applicationRules());
   const leasehold = await connect({ kubeconfig, namespace: fixture().namespace, ttl: TTL });
   return { name, uid, leasehold };
 }
 
-/** The kubelet reports the end of its container. */
+/** Reports the Pod's container as terminated, like the kubelet. */
 async function end(pod: TestPod): Promise<string> {
   const { cluster, namespace } = fixture();
-  // The second in which the session began is unclear.
+  // Timestamps have whole seconds, so a termination in the second in which the session began would be ambiguous.
   const began = Date.parse((await sessionOf(pod))?.metadata.creationTimestamp ?? '');
   await eventually('the next second', () => Date.now() >= began + 1_000);
   return reportEnd(cluster, namespace, pod.name);
@@ -58,7 +58,7 @@ async function sessionOf({ uid }: TestPod): Promise<Lease | undefined> {
 }
 
 describe('leasehold operator', () => {
-  test('gives the lock of an ended container to the next, and tells it everywhere', async () => {
+  test('grants the lock of a terminated container to the next waiter, and reports it in logs, Events and metrics', async () => {
     const { program, url } = await startOperator();
     const [holder, waiter] = [await pod('holder'), await pod('waiter')];
     await holder.leasehold.lock('reclaimed').acquire();
@@ -87,7 +87,7 @@ describe('leasehold operator', () => {
     await holder.leasehold.close();
   });
 
-  test('another replica goes on when the leader ends', async () => {
+  test('fails over to another replica when the leader stops', async () => {
     const replicas = [await startOperator(), await startOperator()];
     const [first, second] = replicas.map(({ program }) => program);
     if (!first || !second) throw new Error('there are two');

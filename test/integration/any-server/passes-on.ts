@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import type { Program } from '../../../harness/process/program.ts';
 
-/** What `leasehold exec` and `leasehold run` pass on to their command and back, as if it ran by itself. */
+/** Shared tests that `leasehold exec` and `leasehold run` forward stdio, signals and exit codes transparently. */
 export function passesOn(start: (...command: readonly string[]) => Program): void {
-  test('passes on the exit code, stdin, stdout and stderr', async () => {
+  test('forwards the exit code, stdin, stdout and stderr', async () => {
     const program = start('sh', '-c', 'cat; echo bad >&2; exit 7');
     program.child.stdin?.end('what came in\n');
     expect(await program.finished).toEqual({
@@ -21,13 +21,13 @@ export function passesOn(start: (...command: readonly string[]) => Program): voi
     ['SIGQUIT', 131],
     ['SIGUSR1', 138],
     ['SIGUSR2', 140],
-  ] as const)('passes on %s, and ends with %i if the command dies of it', async (signal, code) => {
+  ] as const)('forwards %s, and exits with %i if that kills the command', async (signal, code) => {
     const program = start('sh', '-c', 'ulimit -c 0; echo up; exec sleep 1000');
     await program.printed(/up/);
     expect(await program.end(signal)).toMatchObject({ code, signal: null, errors: '' });
   });
 
-  test('says as a shell does that a command is missing or cannot be executed', async () => {
+  test('exits with 127 or 126, like a shell, if the command is missing or not executable', async () => {
     expect(await start('no-such-command').finished).toMatchObject({
       code: 127,
       errors: 'leasehold: no-such-command: command not found\n',

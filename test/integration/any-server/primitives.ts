@@ -12,28 +12,28 @@ import {
   type Requester,
 } from '../../../harness/cluster/helpers.ts';
 
-/** A namespace, and processes that may use locks there. */
+/** A namespace, and a factory for clients that may use locks in it. */
 interface Place {
   readonly cluster: Requester;
   readonly namespace: string;
   readonly join: (name: string, ttl: Duration) => Promise<{ leasehold: Leasehold }>;
 }
 
-/** What outlives its users, and the election, which is free. */
+/** The Leases that remain after all clients have closed: the counter, latch and barrier, and the released election. */
 const OUTLIVING = new Set(['imported', 'orders', 'phase', 'published']);
 
 /**
- * One life of each primitive, in virtual time, on the embedded and the real API server, and behind the guard. The other
- * tests of `test/standalone/virtual` cover costs, timing and failures.
+ * Tests the basic lifecycle of each primitive. Runs in virtual time, on the embedded and the real API server, and with
+ * the guard. The other tests in `test/standalone/virtual` cover costs, timing and failures.
  *
- * @param settled - in virtual time: moves the time until the work is done
+ * @param settled - in virtual time, advances the clock until the work is done
  */
 export function primitives(open: () => Place, settled = (work: Promise<unknown>) => work): void {
   let place: Place;
   let a: Leasehold;
   let b: Leasehold;
   let c: Leasehold;
-  /** Only joins queues, behind all others. */
+  /** A client that only ever joins queues as the last waiter. */
   let late: Leasehold;
 
   beforeAll(async () => {
@@ -58,7 +58,7 @@ export function primitives(open: () => Place, settled = (work: Promise<unknown>)
 
   const holders = (name: string): Promise<string[]> => annotations(name, HOLDER_PREFIX);
 
-  /** Looks until it is true, by the clock of the processes. The time limit of the test ends it. */
+  /** Polls on the clients' clock until the condition is true. Only the test's timeout limits the wait. */
   async function becomes(look: () => boolean | Promise<boolean>): Promise<void> {
     while (!(await look())) await pause(a.clock, 50);
   }
@@ -68,7 +68,7 @@ export function primitives(open: () => Place, settled = (work: Promise<unknown>)
   }
 
   describe('a lock', () => {
-    it('says of each caller that takes its turn why it holds, once that lasts', async () => {
+    it('shows the metadata of the current caller after a handover within the process', async () => {
       const lock = a.lock('turns');
       const first = await lock.acquire({ metadata: { why: 'one "&" two' } });
       expect(String(await holders('turns'))).toContain('one');
@@ -82,7 +82,7 @@ export function primitives(open: () => Place, settled = (work: Promise<unknown>)
       await second.release();
     });
 
-    it('is asked for, of which its holder hears, and the next one does not', async () => {
+    it('delivers a release request to the current holder, but not to the next one', async () => {
       const held = await a.lock('asked').acquire();
       const waiting = b.lock('asked').acquire();
       await queued('asked', 1);
@@ -96,7 +96,7 @@ export function primitives(open: () => Place, settled = (work: Promise<unknown>)
       await next.release();
     });
 
-    it('is left alone by a wait that is given up', async () => {
+    it('removes an aborted waiter from its queue', async () => {
       const held = await a.lock('given-up').acquire();
       const patience = new AbortController();
       const waiting = b.lock('given-up').acquire({ signal: patience.signal });
@@ -107,7 +107,7 @@ export function primitives(open: () => Place, settled = (work: Promise<unknown>)
       await held.release();
     });
 
-    it('is refused to one of two processes that wait for each other', async () => {
+    it('fails with DEADLOCK for one of two processes that wait for each other', async () => {
       let meeting = 0;
       const nested = async (first: string, second: string): Promise<string> => {
         const leasehold = await join(first, '9s');
@@ -131,7 +131,7 @@ export function primitives(open: () => Place, settled = (work: Promise<unknown>)
   describe('a read-write lock', () => {
     const both = (leasehold: Leasehold, name: string) => leasehold.readWriteLock(name);
 
-    it('is read together and written alone, in the order of arrival', async () => {
+    it('admits several readers or one writer, in order of arrival', async () => {
       const first = await both(a, 'book').read.acquire();
       const second = await both(b, 'book').read.acquire();
       expect(await holders('book')).toHaveLength(2);
@@ -150,7 +150,7 @@ export function primitives(open: () => Place, settled = (work: Promise<unknown>)
       await last.release();
     });
 
-    it('is downgraded without a gap, and lets the next readers in', async () => {
+    it('downgrades from write to read atomically, and admits waiting readers', async () => {
       const writing = await both(a, 'notes').write.acquire();
       const reading = both(b, 'notes').read.acquire();
       await queued('notes', 1);
@@ -163,14 +163,15 @@ export function primitives(open: () => Place, settled = (work: Promise<unknown>)
     });
   });
 
-  it('a semaphore grants so many permits and no more, and does not pass whoever wants many', async () => {
+  it('a semaphore enforces its limit, and small requests do not overtake a large one', async () => {
     const gpus = (leasehold: Leasehold) => leasehold.semaphore('gpus', { permits: 3 });
     const two = await gpus(a).acquire({ permits: 2 });
     const one = await gpus(b).acquire();
     expect(await gpus(c).tryAcquire()).toBeUndefined();
     const many = gpus(c).acquire({ permits: 3 });
     await queued('gpus', 1);
-    // A holder's watch may be a moment behind, and would let it join in front of one that it has not seen.
+    // Use a client that holds nothing: a holder's watch may lag, so it could join ahead of a waiter that it has not
+    // seen yet.
     const few = gpus(late).acquire();
     await queued('gpus', 2);
     await two.release();
@@ -182,11 +183,11 @@ export function primitives(open: () => Place, settled = (work: Promise<unknown>)
     await (await few).release();
   });
 
-  it('a counter counts each add once, of all who add at the same time', async () => {
+  it('a counter counts every concurrent add exactly once', async () => {
     const sums = await Promise.all(
       [a, b, c].flatMap((leasehold) =>
         Array.from({ length: 20 }, async (_, turn) => {
-          // Some together, some after others.
+          // Stagger half of the calls, so that some are concurrent and some are sequential.
           if (turn % 2 === 1) await leasehold.counter('orders').get();
           return leasehold.counter('orders').add(1);
         }),
@@ -196,7 +197,7 @@ export function primitives(open: () => Place, settled = (work: Promise<unknown>)
     expect(await annotations('orders', 'applied.')).toHaveLength(3);
   });
 
-  it('a latch lets all go who wait once it was counted down, and is reset', async () => {
+  it('a latch releases all waiters when it reaches zero, and can be reset', async () => {
     const imported = (leasehold: Leasehold) => leasehold.latch('imported', { count: 3 });
     const waiting = Promise.all([a, b].map((one) => imported(one).wait({ timeout: '1m' })));
     const left = await Promise.all([a, b, c].map((one) => imported(one).countDown()));
@@ -206,7 +207,7 @@ export function primitives(open: () => Place, settled = (work: Promise<unknown>)
     expect(await imported(a).count()).toBe(3);
   });
 
-  it('a barrier lets nobody pass before all have arrived, several times', async () => {
+  it('a barrier blocks until all parties have arrived, in each of several generations', async () => {
     const reached = [0, 0, 0];
     await Promise.all(
       [a, b, c].map(async (leasehold, index) => {
@@ -221,7 +222,7 @@ export function primitives(open: () => Place, settled = (work: Promise<unknown>)
   });
 
   describe('a group', () => {
-    it('is joined, seen and left', async () => {
+    it('reports joining and leaving members to observers', async () => {
       const seen: string[][] = [];
       void (async () => {
         for await (const { members } of c.group('workers').observe()) {
@@ -239,10 +240,10 @@ export function primitives(open: () => Place, settled = (work: Promise<unknown>)
       await becomes(() => seen.at(-1)?.length === 0);
     });
 
-    it('has a hundred members with as much metadata as they may have', async () => {
+    it('supports 100 members with metadata of the maximum size', async () => {
       const metadata = { text: 'x'.repeat(240) };
       const first = await a.group('crowd').join({ metadata });
-      // Members of processes that are not there, and have an hour to come back.
+      // Fake members whose processes do not exist. Their TTL of an hour keeps them from being removed.
       const others = Array.from({ length: 98 }, (_, index) => {
         const hex = index.toString(16).padStart(8, '0');
         const entry = formatEntry({
@@ -270,7 +271,7 @@ export function primitives(open: () => Place, settled = (work: Promise<unknown>)
     });
   });
 
-  it('shards are shared out, handed over by who leaves, and left', async () => {
+  it('shards are distributed without overlap, and handed over when a member leaves', async () => {
     const owners = new Map<number, string>();
     const overlaps: number[] = [];
     const run = (leasehold: Leasehold, name: string, stop = new AbortController().signal) => {
@@ -297,7 +298,7 @@ export function primitives(open: () => Place, settled = (work: Promise<unknown>)
     expect(overlaps).toEqual([]);
   });
 
-  it('an election tells the value of its leader to observers, and each change of it', async () => {
+  it('an election delivers the value that the leader publishes, and each update, to observers', async () => {
     const election = a.election('published', LONG_TERM);
     const term = await election.acquire({ value: 'http://10.0.0.1:80' });
     const values: (string | undefined)[] = [];
@@ -313,7 +314,7 @@ export function primitives(open: () => Place, settled = (work: Promise<unknown>)
     expect(await annotations('published', 'leasehold.dev/value')).toEqual([]);
   });
 
-  it('each tells its status to an application, which may not list Leases', async () => {
+  it('status() of every primitive works without the permission to list Leases', async () => {
     const names = ['held', 'permits', 'team', 'published', 'orders', 'imported', 'phase', 'report'];
     const held = await a.lock('held').acquire();
     const told = await Promise.all([

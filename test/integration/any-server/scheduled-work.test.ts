@@ -4,7 +4,7 @@ import { useSharedFixture } from '../../support/fixture.ts';
 import { client, leaseNames, type Client } from '../../../harness/cluster/helpers.ts';
 
 const fixture = useSharedFixture();
-/** Anything that is due each second shows in a test. No run takes longer than it may while the machine is busy. */
+/** Ticks every second to keep the tests short. `atMost` is long, so that no run times out on a busy machine. */
 const OFTEN: OnceOptions = { every: '1s', atMost: '5m' };
 let crew: Client[];
 
@@ -15,7 +15,7 @@ beforeAll(async () => {
   return () => Promise.all(crew.map(({ leasehold }) => leasehold.close()));
 });
 
-/** The whole crew does the job until so many runs are over. */
+/** Runs the job on all clients until `count` runs have happened. */
 async function runs(name: string, options: OnceOptions, count: number): Promise<ScheduledRun[]> {
   const seen: ScheduledRun[] = [];
   const enough = new AbortController();
@@ -36,7 +36,7 @@ async function annotation(name: string, part: string): Promise<object | undefine
   return text === undefined ? undefined : (JSON.parse(text) as object);
 }
 
-test('each tick is run once by one of all processes, with a fence that grows', async () => {
+test('each tick runs in exactly one process, with an increasing fence', async () => {
   const seen = await runs('each-second', OFTEN, 4);
   const ticks = seen.map(({ tick }) => tick.getTime());
   expect(new Set(ticks).size).toBe(ticks.length);
@@ -49,7 +49,7 @@ test('each tick is run once by one of all processes, with a fence that grows', a
   expect(await annotation('each-second', 'last')).toMatchObject({ v: 1 });
 });
 
-test('work that throws is stored as an outcome, and the command line tells it', async () => {
+test('a run that throws is recorded as failed, and describe and ls show the failure', async () => {
   const failing = crew[0]?.leasehold.once('failing', OFTEN).tryRun(() => {
     throw new Error('no paper');
   });
@@ -71,7 +71,7 @@ test('work that throws is stored as an outcome, and the command line tells it', 
   });
 });
 
-test('people pause, trigger and resume a job', async () => {
+test('a job can be paused, triggered and resumed from the CLI', async () => {
   const yearly: OnceOptions = { cron: '0 0 1 1 *', atMost: '1m' };
   const stop = new AbortController();
   const lives = crew.map(({ leasehold }) =>

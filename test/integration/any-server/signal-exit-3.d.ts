@@ -1,4 +1,4 @@
-/** Version 3 brings no types. */
+/** signal-exit 3 ships no type declarations. */
 declare module 'signal-exit-3' {
   export default function onExit(callback: () => void): () => void;
 }

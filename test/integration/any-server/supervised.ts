@@ -1,6 +1,6 @@
 /**
- * An application under `leasehold run`: takes locks as its arguments say, prints what it has, and then
- * waits to be killed, or ends in the way that it is told.
+ * An application for tests of `leasehold run`. It acquires the locks named in its arguments and prints its state. Its
+ * first argument selects how it exits; by default it waits to be killed.
  */
 import { connect } from '../../../src/index.ts';
 
@@ -31,7 +31,7 @@ if (election !== undefined) {
   print(`leading ${String(term?.fence ?? 0)}`);
 }
 print(`held ${String(process.pid)} ${String(first?.fence ?? 0)}`);
-// Longer than any test: one that fails may leave it alone.
+// Exit eventually, in case a failed test leaves this process running. The delay is longer than any test.
 setTimeout(() => process.exit(1), 600_000);
 
 if (ending === 'abort') process.abort();

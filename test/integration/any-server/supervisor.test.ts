@@ -10,7 +10,7 @@ import { Program, childOf, eventually, isAlive } from '../../../harness/process/
 import { client, leaseNames, readLease, type Client } from '../../../harness/cluster/helpers.ts';
 
 const APPLICATION = fileURLToPath(new URL('supervised.ts', import.meta.url));
-/** Shorter than the ttl of 60 s: whoever gets the lock within it did not wait for the ttl. */
+/** Shorter than the TTL, so a lock that is acquired within this timeout was not freed by expiry. */
 const timeout = '50s';
 
 const directory = useDirectory();
@@ -25,7 +25,7 @@ beforeAll(async () => {
   return () => cluster.close();
 });
 
-/** Each test has its own namespace, so that none finds what another one has left when it failed. */
+/** Each test has its own namespace, so that leftovers of a failed test do not affect the others. */
 beforeEach(async () => {
   namespace = await cluster.createNamespace();
   kubeconfig = await applicationKubeconfig(cluster, namespace);
@@ -58,7 +58,7 @@ async function holding(program: Program): Promise<{ pid: number; fence: bigint }
   return { pid: Number(pid), fence: BigInt(fence ?? 0) };
 }
 
-/** Nobody but the supervisor may have found the session dead. */
+/** Checks that the waiter did not revoke the session. Only the supervisor may have done so. */
 function expectNobodyRevoked(): void {
   expect(next.events.filter(({ type }) => type === 'session-revoked')).toEqual([]);
 }
@@ -67,8 +67,8 @@ async function sessions(inNamespace = namespace): Promise<string[]> {
   return (await leaseNames(cluster, inNamespace)).filter((name) => name.startsWith('supervised-'));
 }
 
-describe('leasehold run passes the locks of a dead application on', () => {
-  test('that was killed, to one who has just come', async () => {
+describe('when the application dies, leasehold run', () => {
+  test('hands its lock to a waiter that has just queued', async () => {
     const program = run(application('live', 'killed'));
     const { pid, fence } = await holding(program);
     const waiting = next.leasehold.lock('killed').acquire({ timeout });
@@ -84,14 +84,14 @@ describe('leasehold run passes the locks of a dead application on', () => {
     expect(await sessions()).toEqual([]);
   });
 
-  test('that led: another leads', async () => {
+  test('releases its leadership, so that another candidate leads', async () => {
     const program = run(application('live', 'led'), { ELECTION: 'led-election' });
     const { pid } = await holding(program);
     const campaign = next.leasehold.election('led-election').acquire();
     const lease = await readLease(cluster, namespace, 'led-election');
     process.kill(pid, 'SIGKILL');
     const term = await campaign;
-    // Given up, not run out: then the last holder would still stand in it until the take-over.
+    // The supervisor released the term. Had it expired, the Lease would have kept the old holder until the takeover.
     expect((await program.finished).errors).toMatch(/gave up 1 leadership\(s\)/);
     const after = await readLease(cluster, namespace, 'led-election');
     expect(lease?.spec?.leaseTransitions).toBe(0);
@@ -102,14 +102,14 @@ describe('leasehold run passes the locks of a dead application on', () => {
   test.each([
     ['abort', 134],
     ['exit', 3],
-  ])('that ended by %s', async (ending, code) => {
+  ])('frees its lock after process.%s()', async (ending, code) => {
     const program = run(application(ending, `ended-by-${ending}`));
     expect(await program.finished).toMatchObject({ code });
     expect(await leaseNames(cluster, namespace)).not.toContain(`ended-by-${ending}`);
     expect(await sessions()).toEqual([]);
   });
 
-  test('that waited: it is out of the queue', async () => {
+  test('removes it from the queue that it was waiting in', async () => {
     const held = await next.leasehold.lock('queue').acquire();
     const program = run(application('live', 'queue'));
     await program.printed(/waiting queue/);
@@ -121,7 +121,7 @@ describe('leasehold run passes the locks of a dead application on', () => {
     await held.release();
   });
 
-  test('that held a hundred, in two namespaces', async () => {
+  test('frees 100 locks in each of two namespaces', async () => {
     const second = await cluster.createNamespace();
     await applicationKubeconfig(cluster, second);
     const locks = Array.from({ length: 100 }, (_, index) => `many-${String(index)}`);
@@ -140,7 +140,7 @@ describe('leasehold run passes the locks of a dead application on', () => {
     await cluster.deleteNamespace(second);
   });
 
-  test('that uses a kubeconfig of its own', async () => {
+  test('frees its lock even if the application used a different kubeconfig', async () => {
     const program = run(application('live', 'own-kubeconfig'), {
       KUBECONFIG: '/nonexistent/kubeconfig',
       OWN_KUBECONFIG: kubeconfig,
@@ -151,7 +151,7 @@ describe('leasehold run passes the locks of a dead application on', () => {
     expect(await readLease(cluster, namespace, 'own-kubeconfig')).toBeUndefined();
   });
 
-  test('that had become another program: when that ends', async () => {
+  test('frees its lock only once the program that replaced it by execve has exited', async () => {
     const program = run(application('exec', 'replaced'));
     const { pid } = await holding(program);
     await program.printed(/replaced/);
@@ -162,14 +162,14 @@ describe('leasehold run passes the locks of a dead application on', () => {
   });
 });
 
-describe('leasehold run leaves alone', () => {
-  test('an application that has closed its client', async () => {
+describe('leasehold run revokes nothing', () => {
+  test('if the application has closed its client', async () => {
     const program = run(application('close', 'closed'));
     expect(await program.finished).toMatchObject({ code: 4, errors: '' });
     expect(await sessions()).toEqual([]);
   });
 
-  test('the session of another process than the command, and says so at once', async () => {
+  test('if the session belongs to a child of the command, and warns about that immediately', async () => {
     const program = run(['sh', '-c', `"$0" "$@"; exit 9`, ...application('live', 'wrapped')]);
     const { pid } = await holding(program);
     await eventually('the remedy', () => /exec node app\.js/.test(program.errors));
@@ -182,7 +182,7 @@ describe('leasehold run leaves alone', () => {
     expect(await readLease(cluster, namespace, 'wrapped')).toBeDefined();
   });
 
-  test('the application when it is itself killed', async () => {
+  test('if it is killed itself, and the application keeps running', async () => {
     const program = run(application('live', 'orphaned'));
     const { pid } = await holding(program);
     const environment = await readFile(`/proc/${String(pid)}/environ`, 'utf8').catch(() => '');
@@ -191,14 +191,14 @@ describe('leasehold run leaves alone', () => {
     expect(isAlive(pid)).toBe(true);
     process.kill(pid, 'SIGKILL');
     expect(await readLease(cluster, namespace, 'orphaned')).toBeDefined();
-    // Nobody was left to remove it.
+    // The killed supervisor could not remove its temporary directory.
     const left = /LEASEHOLD_SUPERVISOR=\d+:([^\0]+)/.exec(environment)?.[1];
     if (left !== undefined) await rm(left, { recursive: true });
   });
 });
 
-describe('leasehold run, when the API server does not answer,', () => {
-  /** An application that holds the lock, and reaches the API server by a proxy that is cut with its end. */
+describe('when the API server is unreachable, leasehold run', () => {
+  /** Starts an application that holds the lock through a proxy, then cuts the proxy and kills the application. */
   async function cutOff(lock: string): Promise<{ program: Program; reconnect: () => void }> {
     const proxy = await FaultProxy.start([Number(new URL(cluster.url).port)]);
     onTestFinished(() => proxy.close());
@@ -212,7 +212,7 @@ describe('leasehold run, when the API server does not answer,', () => {
     return { program, reconnect: () => proxy.heal() };
   }
 
-  test('goes on until it does', async () => {
+  test('retries until it can free the lock', async () => {
     const { program, reconnect } = await cutOff('late');
     await eventually('the news', () => /does not answer; trying/.test(program.errors));
     reconnect();
@@ -222,7 +222,7 @@ describe('leasehold run, when the API server does not answer,', () => {
     expect(await readLease(cluster, namespace, 'late')).toBeUndefined();
   });
 
-  test('gives up after a SIGTERM, and passes the exit code on', async () => {
+  test('gives up after SIGTERM, and exits with the exit code of the command', async () => {
     const { program } = await cutOff('unreachable');
     const { code, errors } = await program.end();
     expect(code).toBe(137);
@@ -231,8 +231,8 @@ describe('leasehold run, when the API server does not answer,', () => {
   });
 });
 
-describe('leasehold run and its command', () => {
-  test('kills it at the second SIGTERM, and passes its locks on', async () => {
+describe('leasehold run', () => {
+  test('kills the command on the second SIGTERM, and frees its locks', async () => {
     const program = run(application('drain', 'drained'));
     await holding(program);
     program.child.kill('SIGTERM');

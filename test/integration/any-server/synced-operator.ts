@@ -1,6 +1,6 @@
 import { Program, eventually } from '../../../harness/process/program.ts';
 
-/** Those of docs/operator.md, in a Role, and of one election. */
+/** The RBAC rules from docs/operator.md as a namespaced Role, including those for the operator's own election. */
 export const OPERATOR_RULES = [
   { apiGroups: [''], resources: ['pods'], verbs: ['list', 'watch'] },
   { apiGroups: [''], resources: ['events'], verbs: ['create'] },
@@ -13,10 +13,10 @@ export const OPERATOR_RULES = [
 ];
 
 /**
- * Starts a replica of the operator that looks after one namespace, and waits until it hears what kubelets
- * report there: an end counts at once only for who hears it then.
+ * Starts an operator replica for one namespace, and waits until it has synced. The operator acts immediately on a
+ * container's termination only if it was already watching when the kubelet reported it.
  *
- * @returns also where its probes and metrics are
+ * @returns the process, and the base URL of its probes and metrics
  */
 export async function startSyncedOperator(
   namespace: string,

@@ -25,7 +25,7 @@ const ROOT = join(import.meta.dirname, '../../..');
 
 afterEach(() => setInvocation({ program: 'leasehold', connection: {} }));
 
-/** The words that a shell makes of the line. */
+/** Splits a command line into words with a real shell. */
 function shellWords(line: string): string[] {
   return execFileSync('sh', ['-c', `printf '%s\\0' ${line}`], { encoding: 'utf8' })
     .split('\0')
@@ -72,7 +72,7 @@ describe('a suggested command', () => {
     expect(shellWords(cmd`kubectl get pods`)).toEqual(['kubectl', 'get', 'pods', ...given]);
   });
 
-  it('names the current context and the file of KUBECONFIG, although no flag did', async () => {
+  it('includes the current context and the KUBECONFIG file even if no flag set them', async () => {
     const file = kubeconfig();
     onTestFinished(() => void vi.unstubAllEnvs());
     vi.stubEnv('KUBERNETES_SERVICE_HOST', undefined);
@@ -84,7 +84,7 @@ describe('a suggested command', () => {
     expect(cmd`leasehold ls`).toBe('leasehold ls --context staging');
   });
 
-  it('has its flags where kubectl reads them, and impersonates only once', () => {
+  it('has its connection flags before `--`, and never a second --as', () => {
     setInvocation({ program: 'kubectl leasehold', connection: { context: 'prod', as: 'anna' } });
     expect(cmd`kubectl exec ${'web -- 1'} -- leasehold ${['ls', '-A']}`).toBe(
       "kubectl exec 'web -- 1' --context prod --as anna -- leasehold ls -A",
@@ -104,7 +104,7 @@ describe('a suggested command', () => {
     expect(helmCmd`helm list`).toBeUndefined();
   });
 
-  it('gets the flags in an error of the library, once', () => {
+  it('in a library error gets the connection flags exactly once', () => {
     setInvocation({ connection: { context: 'prod' } });
     const message = withConnectionFlags(foreignLease(lease('mailer'), 'lock').message);
     expect(message).toMatch(/: leasehold describe mailer -n ns --context prod$/);
@@ -132,10 +132,12 @@ describe('the sources', () => {
     .map((one) => one.name())
     .join('|');
   const COMMAND = new RegExp(String.raw`\b(?:leasehold (?:${names}|\$)|(?:kubectl|helm) [a-z$])`);
-  /** Names a command without arguments, to say who did something or where to read on. */
+  /**
+   * Matches a mere mention of a command without arguments, such as "by leasehold revoke" or "see leasehold release".
+   */
   const MENTION =
     /(?:\bby|\bsee) '?leasehold [a-z]+(?: --force| --help)?(?:$|[',:;])|\bby leasehold \$/g;
-  /** Not suggestions for the cluster of this process. */
+  /** Texts that look like commands, but are not suggestions for the current cluster. */
   const EXCEPTIONS = [
     'leasehold $ on Node',
     "#   leasehold exec demo -- sh -c 'kubectl get leases; sleep 30'",
@@ -150,7 +152,7 @@ describe('the sources', () => {
     const texts: string[] = [];
     const visit = (node: ts.Node): void => {
       if (ts.isTaggedTemplateExpression(node) && /^(cmd|helmCmd)$/.test(node.tag.getText())) return;
-      // Manuals do not refer to a cluster.
+      // Help texts do not refer to a specific cluster.
       if (ts.isVariableDeclaration(node) && /^[A-Z_]*MANUAL$/.test(node.name.getText())) return;
       if (ts.isStringLiteralLike(node) || ts.isJsxText(node)) texts.push(node.text);
       if (ts.isTemplateExpression(node)) {
@@ -171,7 +173,7 @@ describe('the sources', () => {
       plainTexts(file).map((text) => `${file} ${text}`),
     );
 
-  it('of the CLI and the page build every command with cmd or helmCmd', () => {
+  it('of the CLI and the dashboard build every suggested command with cmd or helmCmd', () => {
     const offending = textsIn(`${PROGRAMS}/*.{ts,tsx}`)
       .filter((text) => COMMAND.test(text.replace(MENTION, '')))
       .filter((text) => !EXCEPTIONS.some((one) => text.includes(one)));

@@ -11,12 +11,12 @@ const PAGES = ['README.md', ...globSync('docs/**/*.md')];
 const unquoted = (text = ''): string => text.replaceAll('`', '');
 
 describe('the docs', () => {
-  it('tell of each error code', () => {
+  it('list every error code', () => {
     const codes = rows('docs/errors.md', 'code').map(([, code]) => unquoted(code));
     expect(codes.sort()).toEqual(Object.keys(EXIT_OF_ERROR).sort());
   });
 
-  it('tell of each event, and at what level it is logged', () => {
+  it('list every event with its log level', () => {
     const events = rows('docs/telemetry.md', 'type').map(([, type, level]) => [
       unquoted(type),
       level,
@@ -26,14 +26,14 @@ describe('the docs', () => {
     expect(events.sort()).toEqual(logged.sort());
   });
 
-  it('tell of each reason of an Event', () => {
+  it('list every reason of a Kubernetes Event', () => {
     const source = readPage('src/operator/event-writer.ts');
     const reasons = source.matchAll(/(?:normal|warning)\('(\w+)'/g);
     const told = rows('docs/operator.md', 'reason').map(([, reason]) => unquoted(reason));
     expect(new Set(told)).toEqual(new Set([...reasons].map(([, reason]) => reason)));
   });
 
-  it('tell of each rule of the guard', () => {
+  it('list every rule of the guard', () => {
     const told = rows('docs/guard.md', 'rule').flatMap(([, names = '']) =>
       names.split(', ').map(unquoted),
     );
@@ -42,33 +42,33 @@ describe('the docs', () => {
     expect(new Set(told)).toEqual(new Set([...rules].map(([, rule]) => rule)));
   });
 
-  it('give exit codes that there are', () => {
+  it('list only exit codes that exist', () => {
     const known = new Set<number>([0, ...Object.values(EXIT)]);
     const told = rows('docs/cli.md', 'code').map(([, code]) => code);
     expect(told.filter((code) => code !== '128+n' && !known.has(Number(code)))).toEqual([]);
   });
 });
 
-describe('the command line', () => {
+describe('the CLI', () => {
   const program = new Command();
   for (const add of COMMANDS) add(program);
   const commands = new Map(program.commands.map((command) => [command.name(), command]));
 
-  it('is told of in docs/cli.md, command by command', () => {
+  it('has exactly the commands that docs/cli.md lists', () => {
     const named = rows('docs/cli.md', 'command').flatMap(([, names = '']) =>
       [...names.matchAll(/`([a-z]+)`/g)].map(([, name]) => name),
     );
     expect(named.sort()).toEqual([...commands.keys()].sort());
   });
 
-  it.each([...commands])('has a manual of %s that fits, with its exit codes', (_, command) => {
+  it.each([...commands])('has help for %s that fits into 80 columns and lists exit codes', (_, command) => {
     let manual = '';
     command.configureOutput({ writeOut: (text) => (manual += text) }).outputHelp();
     expect(manual).toMatch(/^Exit code: /m);
     expect(manual.split('\n').filter((line) => line.length > 80)).toEqual([]);
   });
 
-  it('has the commands and options that the docs and its own manuals use', () => {
+  it('has every option that the docs and help texts mention', () => {
     const manuals = globSync('src/{admin,cli,cli-runtime,dashboard,sidecar,supervisor}/**/*.ts');
     const unknown: string[] = [];
     let count = 0;

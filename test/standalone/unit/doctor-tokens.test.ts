@@ -18,13 +18,13 @@ async function largeCluster() {
   return { server, cluster, denyLists };
 }
 
-it('doctor warns from the first version whose tokens exceed an int64', () => {
+it('doctor warns from the first resourceVersion whose fencing tokens exceed an int64', () => {
   expect(judgeTokens(2n ** 47n - 1n)).toMatchObject({ level: 'good', data: { fitsInt64: true } });
   expect(judgeTokens(2n ** 47n)).toMatchObject({ level: 'warning', data: { fitsInt64: false } });
 });
 
 it.each([true, false])(
-  'doctor names the column type for large tokens; may list: %s',
+  'doctor suggests a column type for large tokens (list permitted: %s)',
   async (mayList) => {
     const { server, cluster, denyLists } = await largeCluster();
     if (!mayList) denyLists();

@@ -28,20 +28,20 @@ function check(...leases: readonly Lease[]) {
   return checkLeases('billing', look(...leases));
 }
 
-/** An expected text with this part. */
+/** Matches any string that contains `part`. */
 function having(part: string): string {
   return expect.stringContaining(part) as string;
 }
 
-it('the program needs a Node that the package supports', () => {
+it('doctor rejects an unsupported Node version', () => {
   expect(checkProgram('24.1.0').level).toBe('good');
   expect(checkProgram('22.19.0').level).toBe('good');
   expect(checkProgram('22.18.9')).toMatchObject({ level: 'bad' });
   expect(checkProgram('20.20.0').remedy).toContain('22.19');
 });
 
-describe('the server', () => {
-  it('is judged by its version', () => {
+describe('the API server check', () => {
+  it('rates the Kubernetes version', () => {
     const level = (minor: string, major = '1') =>
       checkVersion(reached({ major, minor, gitVersion: `v${major}.${minor}.0` })).level;
     expect(level('36')).toBe('good');
@@ -52,7 +52,7 @@ describe('the server', () => {
     expect(checkVersion(reached({})).level).toBe('info');
   });
 
-  it('has a clock that is known to a second', () => {
+  it('reports clock skew only if it certainly exceeds one second', () => {
     const clock = (asked: number, answered: number) => checkClock(reached({}, asked, answered));
     expect(clock(AT, AT + 5).level).toBe('good');
     expect(clock(AT + 900, AT + 990).level).toBe('good');
@@ -63,14 +63,14 @@ describe('the server', () => {
   });
 });
 
-describe('latency', () => {
-  it('is told by median and p99', () => {
+describe('the latency check', () => {
+  it('computes the median and p99', () => {
     const times = Array.from({ length: 200 }, (_, index) => 200 - index);
     expect(latencyOf(times)).toEqual({ median: 100, p99: 198 });
     expect(latencyOf([7])).toEqual({ median: 7, p99: 7 });
   });
 
-  it('is judged by the ttl', () => {
+  it('rates the p99 relative to the TTL', () => {
     const level = (p99: number, ttl: number) => rated('x', 'y', { median: 1, p99 }, ttl).level;
     expect(level(100, 15_000)).toBe('good');
     expect(level(1_000, 15_000)).toBe('warning');
@@ -78,7 +78,7 @@ describe('latency', () => {
     expect(level(100, 2_000)).toBe('warning');
   });
 
-  it('leaves a ttl some outage that it tolerates', () => {
+  it('computes the longest outage that a TTL tolerates', () => {
     const latency = { median: 1, p99: 5 };
     expect(checkTtl(15_000, latency)).toMatchObject({
       level: 'good',
@@ -90,16 +90,16 @@ describe('latency', () => {
   });
 });
 
-describe('permissions', () => {
+describe('the permission check', () => {
   const levels = (allowed: Parameters<typeof judge>[0]) =>
     judge(allowed, 'billing').map(({ level }) => level);
 
-  it('are good when everything is allowed, and unknown when nobody says', () => {
+  it('reports good if everything is allowed, and info if access reviews fail', () => {
     expect(new Set(levels(() => true))).toEqual(new Set(['good']));
     expect(new Set(levels(() => undefined))).toEqual(new Set(['info']));
   });
 
-  it('are bad when neither locks nor elections can be used', () => {
+  it('reports bad if neither locks nor elections can be used', () => {
     const findings = judge((_, verb) => verb !== 'create', 'billing');
     expect(findings[0]).toMatchObject({
       level: 'bad',
@@ -110,7 +110,7 @@ describe('permissions', () => {
     expect(findings[1]?.level).toBe('bad');
   });
 
-  it('are no fault of people who only look, nor of applications that may not list', () => {
+  it('accepts a read-only human user, and an application that may not list', () => {
     const looks = (_: unknown, verb: string): boolean => ['get', 'list', 'watch'].includes(verb);
     const ofPerson = judge(looks, 'billing', false);
     expect(ofPerson.map(({ level }) => level)).not.toContain('bad');
@@ -120,7 +120,7 @@ describe('permissions', () => {
     expect(new Set(works)).toEqual(new Set(['good', 'info']));
   });
 
-  it('that suffice for elections alone are a warning for locks', () => {
+  it('only warns about locks if elections are permitted', () => {
     const needed = new Set(['get', 'watch', 'create', 'update']);
     const [locks, elections] = levels(
       (rule, verb) => rule.resource === 'leases' && needed.has(verb),
@@ -129,10 +129,10 @@ describe('permissions', () => {
   });
 });
 
-describe('Leases', () => {
+describe('the Lease check', () => {
   const unreadable = lock('x', { 'holder/0a-1': 'garbage' });
 
-  it('tell of sessions that died, first of those that hold locks', () => {
+  it('reports overdue sessions, and suggests revoking one that holds a lock', () => {
     const [silent] = check(
       session('a-1', 16),
       session('b-1', 15),
@@ -147,7 +147,7 @@ describe('Leases', () => {
     expect(check(session('a-1', 16))[0]?.message).toContain('none of which holds a lock');
   });
 
-  it('tell of a session that was never renewed, once it is old', () => {
+  it('reports a session that was never renewed once it is older than its TTL', () => {
     const written = (name: string, seconds: number): Lease =>
       session(name, 0, { creationTimestamp: ago(seconds) }, { renewTime: null });
     expect(check(written('old-1', 16), written('new-1', 15))[0]).toMatchObject({
@@ -156,7 +156,7 @@ describe('Leases', () => {
     });
   });
 
-  it('tell of revoked sessions that nobody has deleted', () => {
+  it('reports revoked sessions that were not deleted', () => {
     const blank = (name: string, renewed: number): Lease =>
       session(name, renewed, {}, { holderIdentity: '' });
     expect(check(blank('a-1', 60), blank('b-1', 20))).toContainEqual(
@@ -164,7 +164,7 @@ describe('Leases', () => {
     );
   });
 
-  it('tell of locks whose session is missing, or was made again', () => {
+  it('reports locks whose session is missing or was recreated', () => {
     const orphaned = check(
       session('a-1'),
       lock('x', { 'holder/1-1': entry('gone-1') }),
@@ -183,7 +183,7 @@ describe('Leases', () => {
     });
   });
 
-  it('tell of entries that cannot be read', () => {
+  it('reports entries that cannot be parsed', () => {
     const findings = check(unreadable, lock('y', { 'queue/0b-2': 'garbage' }));
     expect(findings.filter(({ check }) => check === 'unreadable')).toMatchObject([
       {
@@ -197,7 +197,7 @@ describe('Leases', () => {
     ]);
   });
 
-  it('name the process that probably holds such a lock, to end it first', () => {
+  it('suggests first stopping the probable holder of an unreadable entry', () => {
     const blocked = (silentFor: number) =>
       check(session('web-1-0a', silentFor), unreadable).find(({ level }) => level === 'bad');
     expect(blocked(1)).toMatchObject({
@@ -207,7 +207,7 @@ describe('Leases', () => {
     expect(blocked(60)?.remedy).toMatch(/^find out who wrote it/);
   });
 
-  it('with names of others give no command that does something else', () => {
+  it('quotes lock names in suggested commands to prevent shell injection', () => {
     const name = "x'; rm -rf $(pwd)";
     const bad = check(lock('x', { 'holder/0a-1': 'garbage', 'leasehold.dev/name': name })).find(
       ({ level }) => level === 'bad',
@@ -216,10 +216,10 @@ describe('Leases', () => {
   });
 });
 
-describe('what does not move', () => {
+describe('the check for stuck objects', () => {
   const stuck = (...leases: readonly Lease[]) => checkStuck('billing', look(...leases));
   const WELL = [{ level: 'good' }];
-  /** Session `a-1` has held it for so many seconds, and `b-1` waited for it. */
+  /** A lock that `holder` has held for `held` seconds, and that `waiter` has waited for during `waits` seconds. */
   const waited = (held: number, waits: number, name = 'x', holder = 'a-1', waiter = 'b-1') =>
     lock(name, {
       'holder/1-1': entry(holder, { since: ago(held) }),
@@ -227,7 +227,7 @@ describe('what does not move', () => {
     });
   const SESSIONS = [session('a-1'), session('b-1')];
 
-  it('is a queue that a living holder keeps waiting for 20 ttl', () => {
+  it('reports a queue that has stalled behind a live holder for 20 TTLs', () => {
     expect(stuck(...SESSIONS, waited(301, 400))).toMatchObject([
       {
         level: 'warning',
@@ -240,7 +240,7 @@ describe('what does not move', () => {
     expect(stuck(...SESSIONS, waited(4_000, 300))).toMatchObject(WELL);
   });
 
-  it('is a lock whose holder misses renewals of a long ttl, while a living process waits', () => {
+  it('reports a holder with a long TTL that misses renewals while a live process waits', () => {
     const killed = (silentFor: number): Lease =>
       session('a-1', silentFor, {}, { leaseDurationSeconds: 600 });
     expect(stuck(killed(310), session('b-1'), waited(320, 300))).toMatchObject([
@@ -256,7 +256,7 @@ describe('what does not move', () => {
     expect(stuck(killed(310), session('b-1', 60), waited(320, 310))).toMatchObject(WELL);
   });
 
-  it('is a lock whose holder has ended, as its container was started again', () => {
+  it('reports a holder whose container has restarted', () => {
     const snapshot = look(...SESSIONS, waited(100, 90));
     expect(blockers(snapshot)).toMatchObject([{ lease: 'a-1' }]);
     expect(checkStuck('billing', snapshot, false, new Set(['a-1']))).toMatchObject([
@@ -264,7 +264,7 @@ describe('what does not move', () => {
     ]);
   });
 
-  it('is an election without a leader', () => {
+  it('reports an election whose leader is overdue', () => {
     const election = (renewed: number): Lease => {
       const times = { leaseDurationSeconds: 15, renewTime: ago(renewed) };
       return lease('controller', {}, { holderIdentity: 'pod-1', leaseTransitions: 3, ...times });
@@ -273,8 +273,8 @@ describe('what does not move', () => {
     expect(stuck(election(90))).toMatchObject([{ data: { election: 'controller', seconds: 90 } }]);
   });
 
-  describe('is a job that', () => {
-    /** It runs every 10 minutes, and was made so many seconds ago. */
+  describe('reports a job that', () => {
+    /** A job that runs every 10 minutes and was created `seconds` ago. */
     const job = (seconds: number, last?: object, paused?: object): Lease => {
       const plan = { v: 1, everyMs: 600_000, atMostMs: 60_000, atLeastMs: 0 };
       const times = { tick: ago(seconds), began: ago(seconds), ended: ago(seconds) };
@@ -290,7 +290,7 @@ describe('what does not move', () => {
     };
     const done = { outcome: 'done' };
 
-    it('nobody begins, whether it has ever run or not', () => {
+    it('is due but not started, whether or not it has run before', () => {
       for (const last of [done, undefined]) {
         expect(stuck(job(300, last))).toMatchObject(WELL);
         expect(stuck(job(700, last))).toMatchObject([
@@ -325,7 +325,7 @@ describe('what does not move', () => {
     });
   });
 
-  it('is a deadlock, which is bad if it cannot end by itself', () => {
+  it('reports a possible deadlock once it has lasted for 30 seconds', () => {
     const found = (waits: number) =>
       checkDeadlocks(look(...SESSIONS, waited(100, waits), waited(100, waits, 'y', 'b-1', 'a-1')));
     expect(found(20)).toEqual([]);
@@ -341,7 +341,7 @@ describe('what does not move', () => {
     ]);
   });
 
-  it('reports a possible deadlock after two TTLs, also if those are short', () => {
+  it('reports a possible deadlock after two TTLs if that is sooner', () => {
     const sessions = ['a-1', 'b-1'].map((name) =>
       session(name, 1, {}, { leaseDurationSeconds: 3 }),
     );
@@ -351,13 +351,13 @@ describe('what does not move', () => {
     expect(found(7)).toMatchObject([{ level: 'warning', data: { proof: 'possible' } }]);
   });
 
-  it('is never said to be well while another check has found a lock that nobody gets', () => {
+  it('does not report good if another check has found a blocked lock', () => {
     expect(stuck(lock('x'))).toMatchObject(WELL);
     expect(checkStuck('billing', look(lock('x')), true)).toEqual([]);
   });
 });
 
-describe('a lock server', () => {
+describe('the lock server check', () => {
   const limits = { connections: 100, ofClient: 100, ofLock: 100, ofPartition: 100 };
   const calm: ToldState = {
     epoch: 1,
@@ -369,7 +369,7 @@ describe('a lock server', () => {
     limits,
   };
 
-  it('is bad if its only process was killed', async () => {
+  it('reports bad if the only server was killed', async () => {
     const labels = { 'leasehold.dev/role': 'server' };
     const annotations = { 'leasehold.dev/name': 'orders' };
     const snapshot = look(
@@ -382,14 +382,14 @@ describe('a lock server', () => {
     ]);
   });
 
-  it('tells of limits that are near', () => {
+  it('warns about limits that are almost reached', () => {
     expect(troublesOf(calm)).toEqual([]);
     expect(troublesOf({ ...calm, connections: 80 })).toHaveLength(1);
     const full = { ofBusiestClient: 100, longestQueue: 90, entries: 80 };
     expect(troublesOf({ ...calm, ...full })).toHaveLength(3);
   });
 
-  it('tells of a recovery as long as it lasts, as nobody gets a lock meanwhile', () => {
+  it('warns while partitions are recovering', () => {
     const began = (secondsAgo: number): ToldState => {
       const epoch = Math.floor((AT - Date.UTC(2026, 0, 1)) / 1_000) - secondsAgo;
       return { ...calm, isRecovering: true, epoch };
@@ -404,7 +404,7 @@ describe('a lock server', () => {
   });
 });
 
-describe('the operator', () => {
+describe('the operator check', () => {
   const election = (namespace: string, renewed: number, holderIdentity = 'operator-1'): Lease => {
     const times = { leaseDurationSeconds: 8, renewTime: ago(renewed) };
     return lease('leasehold-operator', { namespace }, { holderIdentity, ...times });
@@ -412,14 +412,14 @@ describe('the operator', () => {
   const judged = (leases: readonly Lease[], namespaces?: readonly string[]) =>
     judgeOperator({ leases, namespaces, at: AT }, 'billing');
 
-  it('runs when its election is held and renewed, in any namespace', () => {
+  it('reports good if its election is held and renewed in any namespace', () => {
     expect(judged([election('old', 60), election('leasehold', 8)])).toMatchObject({
       level: 'good',
       data: { installed: true, running: true, namespace: 'leasehold' },
     });
   });
 
-  it('does not run when nobody leads, or the leader is silent', () => {
+  it('warns if the election has no leader, or the leader has stopped renewing', () => {
     const years = 6 * 365 * 86_400;
     expect(judged([election('leasehold', years, '')])).toMatchObject({
       level: 'warning',
@@ -431,7 +431,7 @@ describe('the operator', () => {
     expect(judged([{ metadata }]).level).toBe('warning');
   });
 
-  it('is missing only where all namespaces were looked at', () => {
+  it('reports it as not installed only if all namespaces were searched', () => {
     expect(judged([])).toMatchObject({ level: 'info', data: { installed: false } });
     expect(judged([], ['billing', 'leasehold'])).toMatchObject({
       level: 'info',
@@ -441,11 +441,11 @@ describe('the operator', () => {
   });
 });
 
-describe('the guard', () => {
+describe('the guard check', () => {
   const PART = 'validatingadmissionpolicies/leasehold-guard-locks';
   const all = Array.from({ length: 6 }, () => PART);
 
-  it('is good only where it guards the namespace', () => {
+  it('reports good only if the guard is enforced in the namespace', () => {
     const judged = (missing: readonly string[] | undefined, label: string | undefined) =>
       judgeGuard({ missing, label }, 'billing');
     expect(judged([], 'enforced').level).toBe('good');

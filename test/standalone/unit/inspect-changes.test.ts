@@ -6,7 +6,7 @@ import { factsOf } from '../../../src/inspect/facts.ts';
 import type { Change } from '../../../src/inspect/views.ts';
 import { AT, ago, entry, lease, lock as lockLease, session as sessionLease } from './leases.ts';
 
-/** A tracker, time that is set by hand, and what was told since it was last asked. */
+/** Creates a tracker with a manual clock, and helpers that return the changes reported since their last call. */
 function world() {
   let now = 0;
   const changes: Change[] = [];
@@ -22,7 +22,7 @@ function world() {
     /** The session of process `a` is `a-0`. */
     session: (process: string, holderIdentity = process) =>
       sessionLease(`${process}-0`, -now / 1_000, {}, { holderIdentity }),
-    /** Without what every change has, and what is null. */
+    /** Returns the new changes, without common fields and null values. */
     told: () =>
       taken().map(({ kind: _, time: _time, namespace: _namespace, lease: _lease, ...rest }) =>
         Object.fromEntries(Object.entries(rest).filter(([, value]) => value !== null)),
@@ -34,7 +34,7 @@ function world() {
   };
 }
 
-/** Each process has held it, or waited for it, for a minute. */
+/** A lock whose holder and waiters have all been there for a minute. */
 function lock(holder: string | undefined, ...queue: string[]): Lease {
   const words = { seen: 1, since: ago(60) };
   return lockLease('lock', {
@@ -48,8 +48,8 @@ function election(holderIdentity: string, leaseTransitions = 1): Lease {
   return lease('election', {}, { holderIdentity, leaseTransitions, ...times });
 }
 
-describe('of a lock is told', () => {
-  it('who acquires, waits, is granted, gives up and releases, with how long', () => {
+describe('for a lock, the change tracker', () => {
+  it('reports acquires, waits, grants, cancelled waits and releases, with their durations', () => {
     const { list, write, remove, session, wait, told } = world();
     list(session('a'), session('b'), session('c'));
     write(lock('a'));
@@ -79,7 +79,7 @@ describe('of a lock is told', () => {
     ]);
   });
 
-  it('that it was lost, and why', () => {
+  it('reports a loss with its reason', () => {
     const { list, write, remove, session, told } = world();
     list(session('a'), session('b'), lock('a', 'b'));
     write(session('a', ''));
@@ -95,7 +95,7 @@ describe('of a lock is told', () => {
     ]);
   });
 
-  it('nothing twice, by an event or by a list after a gap', () => {
+  it('reports no duplicates after a repeated event or a relist', () => {
     const { list, write, session, told } = world();
     list(session('a'));
     write(lock('a'));
@@ -106,7 +106,7 @@ describe('of a lock is told', () => {
     expect(told()).toEqual([]);
   });
 
-  it('after a gap what is new, and nobody is blamed for what was missed', () => {
+  it('reports the differences after a relist, without treating a missed release as a loss', () => {
     const { list, session, told } = world();
     list(session('a'), session('b'), lock('a', 'b'));
     list(session('b'), session('c'), lock('b', 'c'));
@@ -119,7 +119,7 @@ describe('of a lock is told', () => {
     ]);
   });
 
-  it('an entry that blocks it', () => {
+  it('reports an unreadable holder once', () => {
     const { list, write, told } = world();
     list();
     write(lockLease('lock', { 'holder/x-1': '?' }));
@@ -127,7 +127,7 @@ describe('of a lock is told', () => {
     expect(told()).toMatchObject([{ type: 'unreadable', attempt: 'x-1' }]);
   });
 
-  it('who holds how many permits, and that their number was changed', () => {
+  it('reports the permits of each holder, and resizes', () => {
     const { list, write, session, lines } = world();
     list(session('a'), session('b'), session('c'));
     const permits = (of: string, weight: number) => entry(of, { mode: 'permit', weight, of: 5 });
@@ -154,8 +154,8 @@ describe('of a lock is told', () => {
   });
 });
 
-describe('of a session is told', () => {
-  it('its beginning and its end, and of a revoked one not its deletion', () => {
+describe('for a session, the change tracker', () => {
+  it('reports its start and end, but not its deletion after a revocation', () => {
     const { list, write, remove, session, wait, told } = world();
     list();
     write(session('a'));
@@ -172,7 +172,7 @@ describe('of a session is told', () => {
     ]);
   });
 
-  it('once that it is overdue, and that it renewed after all', () => {
+  it('reports once that it is overdue, and then a late renewal', () => {
     const { tracker, list, write, session, wait, told } = world();
     list();
     write(session('a'));
@@ -188,7 +188,7 @@ describe('of a session is told', () => {
     expect(told()).toMatchObject([{ type: 'session-renewed', session: 'a-0' }]);
   });
 
-  it('not that it is overdue when it was so at the start, or when no read has confirmed it', () => {
+  it('does not report it as overdue if it already was at startup, or if no read has confirmed it', () => {
     const { tracker, list, session, wait, told } = world();
     const stale = session('stale');
     wait(20);
@@ -200,8 +200,8 @@ describe('of a session is told', () => {
   });
 });
 
-describe('of an election is told', () => {
-  it('who leads after whom, and who resigned or was asked to', () => {
+describe('for an election, the change tracker', () => {
+  it('reports leader changes, resignations and resign requests', () => {
     const { list, write, remove, told } = world();
     list(election('a'));
     write(election('b', 2));
@@ -220,7 +220,7 @@ describe('of an election is told', () => {
     ]);
   });
 
-  it('that its leader is overdue', () => {
+  it('reports an overdue leader', () => {
     const { tracker, list, wait, told } = world();
     list(election('a'));
     wait(16);

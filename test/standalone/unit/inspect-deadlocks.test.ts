@@ -5,7 +5,7 @@ import { formatWaits, type WaitKind } from '../../../src/protocol/waits.ts';
 import { deadlocksIn } from '../../../src/inspect/deadlocks.ts';
 import { ago, entry, lease, look, session as sessionLease } from './leases.ts';
 
-/** Locks, as `namespace/name`. */
+/** A wait that a session publishes. Locks are written as `namespace/name`. */
 interface Told {
   readonly kind: WaitKind;
   readonly lock: string;
@@ -15,7 +15,7 @@ interface Told {
 const attemptOf = (process: string, lock: string): string =>
   `${process}-${String(lock.charCodeAt(lock.length - 1))}`;
 
-/** The session `a-0` of process `a`, which has told of these waits. */
+/** The session `<process>-0`, with these waits in its annotation. */
 function session(process: string, namespace = 'ns', told: readonly Told[] = [], renewed = 3) {
   const name = `${process}-0`;
   const waits = told.map(({ kind, lock, holds }, index) => {
@@ -50,7 +50,7 @@ describe('ls --deadlocks', () => {
     ['likely', [ofA('yields')], [ofB('inside')]],
     ['possible', [ofA('yields')], []],
     ['possible', [], []],
-  ])('says that one is %s', (proof, a, b) => {
+  ])('classifies a deadlock as %s', (proof, a, b) => {
     const [deadlock, ...others] = found(...LOCKS, session('a', 'ns', a), session('b', 'ns', b));
     expect(others).toEqual([]);
     expect(deadlock?.proof).toBe(proof);
@@ -63,13 +63,13 @@ describe('ls --deadlocks', () => {
     });
   });
 
-  it('does not count those that are dead, or seem to be', () => {
+  it('ignores processes whose session is missing or overdue', () => {
     const a = session('a', 'ns', [ofA('yields')]);
     expect(found(...LOCKS, a)).toEqual([]);
     expect(found(...LOCKS, a, session('b', 'ns', [ofB('yields')], 20))).toEqual([]);
   });
 
-  it('sees what is held in another namespace', () => {
+  it('finds a deadlock across namespaces', () => {
     const all = found(
       lock('ns/x', 'a', 'b'),
       lock('other/y', 'b', 'a'),

@@ -9,11 +9,11 @@ import { VirtualStream } from '../../../src/testing/virtual/stream.ts';
 import { VirtualTime } from '../../../src/testing/virtual/time.ts';
 import { done, refused, unknown } from '../sim/world/answers.ts';
 
-/** An answer to a list or a watch, or a watch that tells these lines and then ends, unless it is silent. */
+/** A scripted response to a list or a watch, or a watch stream that sends these lines and then ends, fails or hangs. */
 type Step =
   Outcome<never> | { readonly lines: readonly object[]; readonly end?: Error | 'silence' };
 
-/** A server that answers as it is told to, in this order, and after that has nothing to say. */
+/** Follows Leases on a fake server that plays these steps in order, and stops when they run out. */
 async function follow(...steps: Step[]): Promise<{ requests: string[]; told: string[] }> {
   const time = new VirtualTime();
   const requests: string[] = [];
@@ -63,7 +63,7 @@ function lease(name: string, version: number): Lease {
 function list(version: number, ...names: string[]): Step {
   const items = names.map((name) => lease(name, version));
   const body = { metadata: { resourceVersion: String(version) }, items };
-  // Whoever asks says what it takes the answer for.
+  // The caller of `request` chooses the response type, hence the cast.
   return done(body as never, 0);
 }
 
@@ -74,8 +74,8 @@ const added = (name: string, version: number): object => ({
 const forbidden = refused(403, 'Forbidden', 'no');
 const expired = { type: 'ERROR', object: { kind: 'Status', code: 410, message: 'too old' } };
 
-describe('following', () => {
-  it('goes on where it was after a reset, and says so', async () => {
+describe('following Leases', () => {
+  it('resumes from the last resourceVersion after a connection reset, and reports the interruption', async () => {
     const { requests, told } = await follow(
       list(5),
       { lines: [added('b', 6)], end: new Error('ECONNRESET') },
@@ -100,21 +100,21 @@ describe('following', () => {
     ['a watch that did not end in its time', 'and says so', { lines: [], end: 'silence' }],
     ['an event that cannot be read', 'and says so', { lines: [{ type: 'ODD' }] }],
     ['an error of the server', 'and says so', { lines: [error] }],
-  ] as [string, string, Step][])('lists again after %s, %s', async (_, says, step) => {
+  ] as [string, string, Step][])('relists after %s, %s', async (_, says, step) => {
     const { requests, told } = await follow(list(5, 'a'), step, list(9, 'b'), { lines: [] });
     expect(requests.slice(0, 4)).toEqual(['list', 'watch 5', 'list', 'watch 9']);
     const interruptions = says === 'and says so' ? ['interrupted'] : [];
     expect(told).toEqual(['listed a', ...interruptions, 'listed b']);
   });
 
-  it('lists again when it was told a version that the server does not know', async () => {
+  it('relists if the server rejects the resourceVersion of a bookmark', async () => {
     const bookmark = { type: 'BOOKMARK', object: { metadata: { resourceVersion: 'x' } } };
     const unheard = refused(400, 'BadRequest', 'no');
     const { requests } = await follow(list(5), { lines: [bookmark] }, unheard, list(5));
     expect(requests).toEqual(['list', 'watch 5', 'watch x', 'list', 'watch 5']);
   });
 
-  it('lists again when the server has gone back to an older version, as after a restore of etcd', async () => {
+  it('relists if the server has gone back to an older resourceVersion, as after a restore of etcd', async () => {
     const { requests, told } = await follow(
       list(5, 'a'),
       { lines: [] },
@@ -130,7 +130,7 @@ describe('following', () => {
     ['the first list', [unknown('ECONNREFUSED')], 'API_UNREACHABLE'],
     ['a list that is not permitted', [forbidden], 'FORBIDDEN'],
     ['a watch that is not permitted', [list(5), forbidden], 'FORBIDDEN'],
-  ] as [string, Step[], string][])('fails with %s', async (_, steps, code) => {
+  ] as [string, Step[], string][])('fails on %s', async (_, steps, code) => {
     await expect(follow(...steps)).rejects.toMatchObject({ name: 'LeaseholdError', code });
   });
 
@@ -142,7 +142,7 @@ describe('following', () => {
     ['an item that is null', { metadata, items: [null] }],
     ['no version', { metadata: {}, items: [] }],
     ['a page that points to itself', { metadata: { ...metadata, continue: 'x' }, items: [] }],
-  ])('takes no answer for a list that has %s', async (_, body) => {
+  ])('rejects a list response with %s', async (_, body) => {
     const answers = Array<Step>(20).fill(done(body as never, 0));
     await expect(follow(...answers)).rejects.toMatchObject({ name: 'LeaseholdError' });
   });

@@ -16,7 +16,7 @@ const PODS = { a: 'train-x2kq4-1f9a3c21', b: 'train-9pl2c-5e0c44aa', c: 'train-m
 
 type Who = keyof typeof PODS;
 
-/** Who holds it or waits for it, for how many seconds, and in which mode. */
+/** A holder or waiter: its Pod, its age in seconds, and its mode. */
 type Ask = readonly [who: Who, seconds: number, mode?: string, more?: Record<string, string>];
 
 const reader = (who: Who, seconds: number, more = {}): Ask => [who, seconds, 'shared', more];
@@ -58,14 +58,14 @@ function viewOf(lease: Lease, sessions = SESSIONS): LockView {
   return views(lease, ...sessions)[0] as LockView;
 }
 
-/** What somebody on call reads at the end. */
+/** The lines of the "What to do" section of `leasehold describe`. */
 function adviceOn(lease: Lease, sessions?: Lease[], restarted?: readonly string[]): string[] {
   const lines = described(viewOf(lease, sessions), restarted);
   return lines.slice(lines.indexOf('What to do') + 1);
 }
 
-describe('what several hold', () => {
-  it('is listed by how many do', () => {
+describe('a lock, semaphore or group', () => {
+  it('is listed with its number of readers or permits', () => {
     const snapshot = look(
       lock('config', [reader('a', 8), reader('b', 90), reader('c', 1)]),
       lock('gpu', [permits('a', 2, 8)], [permits('b', 4, 5)]),
@@ -84,7 +84,7 @@ describe('what several hold', () => {
     ]);
   });
 
-  it('comes with advice when a holder lives and keeps others waiting', () => {
+  it('is described with advice if a live holder keeps waiters waiting', () => {
     expect(adviceOn(lock('config', [reader('a', 8), reader('b', 90)], [['c', 10]]))).toEqual([
       '  train-9pl2c holds it. If it should have released it by now:',
       '  Ask it. It decides itself, so nothing can go wrong:',
@@ -100,7 +100,7 @@ describe('what several hold', () => {
 
   const disk = lock('disk', [['a', 400]], [['b', 390]]);
 
-  it('comes with advice when the holder misses renewals of a long ttl', () => {
+  it('is described with advice if a holder with a long TTL misses renewals', () => {
     const sessions = [sessionOf('a', 350, 600), sessionOf('b')];
     expect(described(viewOf(disk, sessions))).toContain(
       '  Session   live: 4m10s of its ttl left, 2m old, has missed a renewal',
@@ -112,20 +112,20 @@ describe('what several hold', () => {
     ]);
   });
 
-  it('comes with advice when the container of the holder was started again', () => {
+  it('is described with advice if the container of the holder has restarted', () => {
     expect(adviceOn(disk, SESSIONS, [PODS.a])).toEqual([
       '  train-x2kq4 has taken it before its container was started again, so that process has ended. To free all its locks:',
       '  leasehold revoke train-x2kq4-1f9a3c21 --now -n ns',
     ]);
   });
 
-  it('comes with advice when nobody holds it and the first waiter does not take it', () => {
+  it('is described with advice if it is free and the first waiter does not take it', () => {
     expect(adviceOn(lock('disk', [], [['b', 50]]))).toEqual([
       '  Nobody holds it, and train-9pl2c does not take it. Its log says why:',
     ]);
   });
 
-  it('is a group where they say that they are members', () => {
+  it('is shown as a group if all holders are marked as members', () => {
     const data = '{"address":"10.0.0.7:80","note":"a\\u0020b"}';
     const members = [reader('a', 8, { member: '1', data }), reader('b', 2, { member: '1' })];
     const workers = lock('workers', members);
@@ -144,7 +144,7 @@ describe('what several hold', () => {
     ]);
   });
 
-  it('is described with what each holds and wants', () => {
+  it('is described with the permits or mode of each holder and waiter', () => {
     const gpu = lock('gpu', [permits('a', 3, 8), permits('b', 4, 2)], [permits('c', 5, 5)], '3');
     const lines = described(viewOf(gpu));
     expect(lines).toEqual([
@@ -187,7 +187,7 @@ describe('what several hold', () => {
     ]);
   });
 
-  it('is told to programs', () => {
+  it('has its mode and permits in the JSON view', () => {
     expect(viewOf(lock('gpu', [permits('a', 3, 8)], [permits('b', 1, 1)], '0'))).toMatchObject({
       mode: 'permit',
       permits: { held: 3, limit: 0, stated: 5, resized: true },
@@ -199,12 +199,12 @@ describe('what several hold', () => {
       permits: null,
       holders: [{ mode: 'shared', permits: null, statedPermits: null }],
     });
-    // Somebody has changed the number for programs that stated another one.
+    // The resize does not apply, because it was made for programs that are configured with a different total.
     const of4 = lock('gpu', [['a', 8, 'permit', { weight: '3', of: '4' }]], [], '9');
     expect(viewOf(of4)).toMatchObject({ permits: { limit: 4, stated: 4, resized: false } });
   });
 
-  it('counts as one lock of its session, however often that holds it', () => {
+  it('is listed once for a session that holds it several times', () => {
     const [, ofSession] = views(lock('gpu', [permits('a', 1, 8), permits('a', 1, 8)]), ...SESSIONS);
     expect(ofSession).toMatchObject({ holds: ['gpu'], waitsFor: [] });
   });

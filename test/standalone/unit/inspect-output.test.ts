@@ -11,13 +11,13 @@ import {
 
 const plain = (_: string, text: string): string => text;
 
-describe('a text of others', () => {
-  it('cannot steer a terminal', () => {
+describe('untrusted text', () => {
+  it('has its terminal control characters escaped', () => {
     expect(printable('a\u001b[31mb\n\u202ec')).toBe(String.raw`a\u{1b}[31mb\u{a}\u{202e}c`);
     expect(printable('日本 é 👍')).toBe('日本 é 👍');
   });
 
-  it('loses its middle where it is narrow', () => {
+  it('is truncated in the middle to fit a width', () => {
     expect(shortened('billing-x2kq4-1f9a3c21', 15)).toBe('billin…1f9a3c21');
     expect(shortened('日本語のロック', 9)).toBe('日本…ック');
     fc.assert(
@@ -33,7 +33,7 @@ describe('a text of others', () => {
   });
 });
 
-it('a list for programs leaves texts as they are, with line ends of any kind', () => {
+it('a JSON list preserves all kinds of line terminators in strings', () => {
   const items = [{ name: 'a\u2028b\u2029c\nd\re' }, { name: 'f' }];
   const text = [...jsonListLines({}, items)].join('\n');
   expect(JSON.parse(text)).toMatchObject({ items });
@@ -50,7 +50,7 @@ it.each([
   [3 * 86_400 + 4 * 3_600, '3d4h'],
   [400 * 86_400, '400d'],
   [-5, '-5s'],
-])('a duration of %d s is %s', (seconds, text) => {
+])('a duration of %d s is formatted as %s', (seconds, text) => {
   expect(durationText(seconds)).toBe(text);
 });
 
@@ -71,7 +71,7 @@ describe('a table', () => {
     { name: '日本', holder: 'b', extra: '2' },
   ];
 
-  it('shortens the longest names first, then leaves out columns, then shortens on', () => {
+  it('truncates the longest names first, then omits columns, then truncates further', () => {
     expect([...tableLines(columns, rows, 60, plain)]).toEqual([
       'NAME                    HOLDER                  STATE  EXTRA',
       'tenant-ac…unt-invoices  billing-7…kq4-1f9a3c21  held   1',
@@ -82,7 +82,7 @@ describe('a table', () => {
     expect(first).toMatch(/^tenant.*….*ices +bill.*….*3c21 +held$/);
   });
 
-  it('is never wider than the terminal, as long as that is not tiny', () => {
+  it('is never wider than a terminal of at least 30 columns', () => {
     fc.assert(
       fc.property(
         fc.array(fc.record({ name: fc.string(), holder: fc.string(), extra: fc.string() })),
@@ -96,7 +96,7 @@ describe('a table', () => {
     );
   });
 
-  it('colours cells without counting the colours', () => {
+  it('does not count colour codes towards the column width', () => {
     const marked = (colour: string, text: string): string => `<${colour}>${text}</>`;
     expect([...tableLines(columns.slice(2), rows.slice(0, 1), 40, marked)]).toEqual([
       '<dim>STATE</>  <dim>EXTRA</>',

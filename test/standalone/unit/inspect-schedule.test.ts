@@ -61,8 +61,8 @@ function shown(...leases: Lease[]) {
   return { view, table: listed(snapshot, 'schedule', true), lines: described(view) };
 }
 
-describe('a schedule', () => {
-  it('that was never run says when it will be', () => {
+describe('the view of a schedule', () => {
+  it('shows the next tick of a job that has never run', () => {
     const { view, table, lines } = shown(made);
     expect(view).toMatchObject({
       state: 'idle',
@@ -90,7 +90,7 @@ describe('a schedule', () => {
     ]);
   });
 
-  it('says how the last run ended, without letting it steer the terminal', () => {
+  it('shows the outcome of the last run, with control characters escaped', () => {
     const { view, table, lines } = shown(failed);
     expect(view.last).toEqual({
       tick: '2026-11-21T02:00:00.000Z',
@@ -110,7 +110,7 @@ describe('a schedule', () => {
     expect(lines).toContain('  Ended     at 2026-11-21 02:00:41Z, after 41s');
   });
 
-  it('tells of the run that goes on, and of its session', () => {
+  it('shows the current run and its session', () => {
     const { view, table, lines } = shown(running, session(3));
     expect(view).toMatchObject({ state: 'running', run: { sessionState: 'live', fence: '65536' } });
     expect(table[1]).toMatch(/^nightly +running +- +- +billing-x2kq4 /);
@@ -121,18 +121,18 @@ describe('a schedule', () => {
     ['overdue', [session(40)]],
     ['missing', []],
     ['blank', [session(1, '')]],
-  ] as const)('whose run is lost is %s', (state, sessions) => {
+  ] as const)('has the state %s if the session of the current run does', (state, sessions) => {
     expect(shown(running, ...sessions).view).toMatchObject({ state });
   });
 
-  it('whose run was lost says so when the next one has begun', () => {
+  it('shows the previous run as lost once the next one has started', () => {
     const next = { ...RUN, id: '1f9a3c21-2', tick: TICK + 86_400_000 };
     const { lines } = shown(stored(withRun(parseSchedule(running), PLAN, next, TICK)), session(1));
     expect(lines).toContain('Last run    lost');
     expect(lines).toContain('  Ended     its process did not say');
   });
 
-  it('says how the runs before the last one ended, up to four of them', () => {
+  it('shows the outcomes of up to four runs before the last one', () => {
     let lease = made;
     for (let count = 1; count <= 7; count += 1) {
       const its = { tick: TICK + count * 60_000, tryNumber: count, request: 'x' };
@@ -153,7 +153,7 @@ describe('a schedule', () => {
     ]);
   });
 
-  it('that is paused says since when, and how to resume it', () => {
+  it('shows since when a job is paused, and how to resume it', () => {
     const who = { by: 'mia', reason: 'migration\u001b 42' };
     const pausing = { since: TICK, until: undefined, ...who };
     const { view, table, lines } = shown(stored(withPausing(parseSchedule(failed), pausing)));
@@ -173,7 +173,7 @@ describe('a schedule', () => {
     expect(shown(stored(withPausing(parseSchedule(failed), over))).view.paused).toBe(false);
   });
 
-  it('that cannot be read says what to do', () => {
+  it('gives advice if the schedule cannot be parsed', () => {
     const annotations = { ...made.metadata.annotations, 'schedule.leasehold.dev/run': '{}' };
     const { view, lines } = shown({ ...made, metadata: { ...made.metadata, annotations } });
     expect(view).toMatchObject({ state: 'unreadable', next: null });
@@ -181,7 +181,7 @@ describe('a schedule', () => {
     expect(lines).toContain('What to do');
   });
 
-  it('that is run at an interval says so, even if it was edited so that it is never due', () => {
+  it('shows the interval, and tolerates one that is so large that there is no next tick', () => {
     const every = (interval: number) => {
       const plan = { ...PLAN, every: interval, cron: undefined, timeZone: undefined };
       return shown(stored(newSchedule(NAME, 'ns', plan, TICK)));

@@ -35,8 +35,8 @@ const read = (session: string): [string, SessionFacts] => [
   unreadSession(session, 'shop', AT),
 ];
 
-describe('a lock of a lock server', () => {
-  it('is told of without the right to read sessions, and with the numbers of all who wait', () => {
+describe('the view of a lock on a lock server', () => {
+  it('works without permission to read sessions, and shows the total number of waiters', () => {
     const queue = Array.from({ length: 100 }, (_, id) => entry('ship-2-0b', id));
     const asked = entry('ship-1-0a', 7, { fence: '17', asked: 'a deployment waits' });
     const told = { lock: 'order 17', holders: [asked], holding: 1, weight: 1, queue, waiting: 250 };
@@ -51,14 +51,14 @@ describe('a lock of a lock server', () => {
     expect(text).toMatch(/^ {2}leasehold release 'order 17' --server orders -n shop --ask$/m);
   });
 
-  it('counts the permits of holders that are not told', () => {
+  it('counts the permits of holders that the server omitted from its response', () => {
     const holder = entry('ship-1-0a', 1, { mode: 'permit', weight: 2, of: 500 });
     const told = { lock: 'pool', holders: [holder], holding: 180, weight: 360 };
     const { line } = shown({ ...told, queue: [], waiting: 0 }, new Map([read('ship-1-0a')]));
     expect(line).toMatch(/^pool +360 of 500 permits +held/);
   });
 
-  it('needs no help if its holder is dead', () => {
+  it('advises no action if the holder is dead', () => {
     const told = { lock: 'order', holders: [entry('gone-0c', 1)], holding: 1, weight: 1 };
     const { text } = shown({ ...told, queue: [], waiting: 0 });
     expect(text).toMatch(/^State +missing$/m);

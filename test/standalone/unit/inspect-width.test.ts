@@ -31,11 +31,11 @@ const granted: Change = {
   reason: null,
 };
 
-describe('a line of what happened', () => {
+describe('a line of leasehold watch', () => {
   const line = (change: Change, width?: number, namespaces = false): string =>
     changeLine(change, { namespaces }, width).slice('hh:mm:ss.mmm  '.length);
 
-  it('has whole names where it fits, and where there is no terminal', () => {
+  it('has full names if it fits, or if there is no terminal', () => {
     const whole = `granted           invoices              ${ONE} -> ${OTHER}, after 459ms`;
     expect(line(granted)).toBe(whole);
     expect(line(granted, 200)).toBe(whole);
@@ -44,7 +44,7 @@ describe('a line of what happened', () => {
     );
   });
 
-  it('leaves out the middle of the longest names where it does not', () => {
+  it('truncates the longest names in the middle if it does not fit', () => {
     expect(line(granted, 80)).toBe(
       'granted           invoices   bill…3c21 -> bill…44aa, after 459ms',
     );
@@ -56,7 +56,7 @@ describe('a line of what happened', () => {
     );
   });
 
-  it('leaves out what its type says already where it does not fit', () => {
+  it('omits words that the change type implies if it does not fit', () => {
     const overdue = { ...granted, type: 'session-overdue', name: OTHER } as const;
     expect(line(overdue, 80)).toMatch(/^session-overdue {3}bill.*….*44aa {2}process bill.*….*l2c$/);
     expect(line(overdue)).toBe(
@@ -85,7 +85,7 @@ describe('a line of what happened', () => {
   });
 });
 
-describe('a description', () => {
+describe('the output of leasehold describe', () => {
   const namespace = 'billing-of-the-european-tenants';
   const all = [
     lockLease('invoices', {
@@ -112,7 +112,7 @@ describe('a description', () => {
   const after = (head: RegExp, all: string[]): string[] =>
     all.slice(all.findIndex((line) => head.test(line)) + 1);
 
-  it('wraps what to do, but no command', () => {
+  it('wraps advice, but not commands', () => {
     const command = `  leasehold revoke ${ONE} -n billing-of-the-european-tenants`;
     expect(widthOf(command)).toBeGreaterThan(80);
     expect(after(/^What to do/, lines(lock, 60))).toEqual([
@@ -127,7 +127,7 @@ describe('a description', () => {
     expect(rest).toEqual([]);
   });
 
-  it('wraps what Events say', () => {
+  it('wraps Event messages', () => {
     expect(after(/^Events/, lines(lock, 80)).slice(0, 3)).toEqual([
       '  12s    Lost: lost lock invoices: the session of',
       `         ${ONE} was revoked; nobody waits for it`,
@@ -136,7 +136,7 @@ describe('a description', () => {
     expect(after(/^Events/, lines(lock))[0]).toBe(`  12s    Lost: ${event.message}`);
   });
 
-  it('has the notes about a waiter below it in a terminal, and beside it elsewhere', () => {
+  it('has the notes about a waiter below its row in a terminal, and in a column otherwise', () => {
     const noted = { ...waiter, void: true, challenged: true, formatVersion: 2 };
     const view = { ...lock, queue: [noted, waiter] };
     expect(after(/^ {2}# /, lines(view, 80)).slice(0, 5)).toEqual([
@@ -152,7 +152,7 @@ describe('a description', () => {
   });
 });
 
-it('a text after a head goes on below where it began', () => {
+it('hangingLines aligns continuation lines with the text after the prefix', () => {
   expect(hangingLines('  a: ', 'one two three', 12)).toEqual(['  a: one two', '     three']);
   expect(hangingLines('  a: ', 'one two three', undefined)).toEqual(['  a: one two three']);
 });

@@ -10,7 +10,7 @@ import type { LockView } from '../../../src/inspect/views.ts';
 import { lockLeases } from './arbitraries.ts';
 import { ago, described, entry, lease, listed, lock, look, session, views } from './leases.ts';
 
-/** An entry that is so many seconds old. */
+/** An entry of the session `of` that is `seconds` old. */
 function since(of: string, seconds: number, words: Record<string, number> = {}): string {
   return entry(of, { ...words, since: ago(seconds) });
 }
@@ -75,7 +75,7 @@ describe('any Lease', () => {
     { requiredKeys: ['metadata'] },
   );
 
-  it('is shown as something, and as JSON, however it is written', () => {
+  it('yields a JSON-serializable view, even if it is malformed', () => {
     fc.assert(
       fc.property(fc.array(fc.oneof(malformed, lockLeases(3)), { maxLength: 5 }), (leases) => {
         const shown = views(...(leases as Lease[]));
@@ -86,10 +86,10 @@ describe('any Lease', () => {
   });
 });
 
-describe('a lock', () => {
+describe('the view of a lock', () => {
   const held = { 'holder/aa-1': since('s-aa', 60) };
 
-  it('is held by a session that renews, and is waited for in order', () => {
+  it('shows the holder, and the waiters in queue order, with the states of their sessions', () => {
     const view = lockView(
       lock('lock', {
         ...held,
@@ -123,11 +123,11 @@ describe('a lock', () => {
     ['missing', []],
     ['missing', [session('s-aa', 1, { uid: 'another' })]],
     ['void', [session('s-aa', 1, { annotations: { 'leasehold.dev/void': 'aa-1' } })]],
-  ] as const)('is %s', (state, sessions) => {
+  ] as const)('derives the state %s from the session of the holder', (state, sessions) => {
     expect(lockView(lock('lock', held), ...sessions).state).toBe(state);
   });
 
-  it('is blocked by a holder that cannot be read, and nothing else is', () => {
+  it('is unreadable if a holder entry cannot be parsed, but not if a queue entry cannot', () => {
     const view = lockView(lock('lock', { ...held, 'holder/bb-1': 'v=0' }), session('s-aa'));
     expect(view).toMatchObject({
       state: 'unreadable',
@@ -143,14 +143,14 @@ describe('a lock', () => {
     expect(queue).toMatchObject({ state: 'held', unreadableQueue: ['bb-1'] });
   });
 
-  it('without its label is one by its entries', () => {
+  it('is also built for a Lease that has entries but no role label', () => {
     const { annotations } = lock('lock', held).metadata;
     expect(views(lease('x', { ...(annotations && { annotations }) }))).toMatchObject([
       { kind: 'Lock' },
     ]);
   });
 
-  it('of an older leasehold says since when by the time of its last grant', () => {
+  it('falls back to acquireTime for a holder entry without a timestamp', () => {
     const spec = { acquireTime: ago(30) };
     const one = lockView(lock('lock', { 'holder/aa-1': entry('s-aa') }, spec));
     expect(one.holders[0]?.heldSeconds).toBe(30);
@@ -158,14 +158,14 @@ describe('a lock', () => {
     expect(waiter.queue[0]?.waitedSeconds).toBeNull();
   });
 
-  it('counts no negative time, as clocks of others may be ahead', () => {
+  it('shows no negative duration if the clock of the writer is ahead', () => {
     const view = lockView(lock('lock', { 'holder/aa-1': since('s-aa', -30) }));
     expect(view.holders[0]?.heldSeconds).toBe(0);
   });
 });
 
-describe('a session', () => {
-  it('tells what it holds and waits for, in its namespace only', () => {
+describe('the view of a session', () => {
+  it('lists the locks that it holds and waits for, in its own namespace only', () => {
     const elsewhere = lock('elsewhere', { 'holder/aa-3': entry('s-aa') });
     const [view] = views(
       session('s-aa'),
@@ -176,7 +176,7 @@ describe('a session', () => {
     expect(view).toMatchObject({ holds: ['lock'], waitsFor: ['N / N'], remainingSeconds: 14 });
   });
 
-  it('is timed by what the server noted, not by the clock of its owner', () => {
+  it('uses the renewal time recorded by the API server, not the clock of the owner', () => {
     const managedFields = [
       { time: ago(3), fieldsV1: { 'f:spec': { 'f:renewTime': {} } } },
       { time: ago(1), fieldsV1: { 'f:metadata': {} } },
@@ -186,7 +186,7 @@ describe('a session', () => {
   });
 });
 
-describe('an election', () => {
+describe('the view of an election', () => {
   const led = {
     holderIdentity: 'a',
     leaseDurationSeconds: 15,
@@ -200,21 +200,21 @@ describe('an election', () => {
     ['overdue', { ...led, renewTime: ago(16) }],
     ['free', { ...led, holderIdentity: '' }],
     ['free', { ...led, holderIdentity: null }],
-  ] as const)('is %s', (state, spec) => {
+  ] as const)('derives the state %s from the Lease', (state, spec) => {
     const leader = state === 'free' ? null : 'a';
     expect(views(lease('e', {}, spec))).toMatchObject([
       { kind: 'Election', state, transitions: 3, leader },
     ]);
   });
 
-  it('tells of what its leader was asked', () => {
+  it('shows a resign request', () => {
     const annotations = { 'leasehold.dev/resign': 'a/3', 'leasehold.dev/resign-to': 'b' };
     expect(views(lease('e', { annotations }, led))).toMatchObject([
       { resignRequested: true, resignTo: 'b' },
     ]);
   });
 
-  it('tells what its leader publishes in this term, and who else stands', () => {
+  it('shows the values published in the current term, and the candidates', () => {
     const told = withPublished(lease('e', {}, led), { value: 'v', priority: 2 });
     const [a, b] = [
       { identity: 'a', priority: 2 },
@@ -251,11 +251,11 @@ describe('an election', () => {
       'of leasehold, with role state',
       lease('s', { labels: { 'leasehold.dev/role': 'state' } }, led),
     ],
-  ])('is not the %s', (description, other) => {
+  ])('is not used for a Lease that is classified as "%s"', (description, other) => {
     expect(views(other)).toMatchObject([{ kind: 'Other', description }]);
   });
 
-  it('is one of the API server by its strategy', () => {
+  it('is used for a Lease with a coordinated leader election strategy', () => {
     const strategy = 'OldestEmulationVersion';
     expect(views(lease('kcm', {}, { ...heartbeat, strategy }))).toMatchObject([
       { kind: 'Election', strategy },
@@ -263,7 +263,7 @@ describe('an election', () => {
   });
 });
 
-describe('a state', () => {
+describe('a counter, latch or barrier', () => {
   const BARRIER = 'v=1 kind=barrier parties=3 era=a-1 generation=7 previous=- abandoned=0';
   const state = (name: string, text: string, more: Record<string, string> = {}): Lease => {
     const annotations = { 'leasehold.dev/state': text, ...more };
@@ -280,7 +280,7 @@ describe('a state', () => {
     state('garbled', 'counter'),
   );
 
-  it('is listed by what it says', () => {
+  it('is listed with its current value', () => {
     expect(listed(snapshot, 'state', true)).toEqual([
       'STATE     KIND     SAYS            CHANGED  WRITES  LEASE',
       'orders    counter  42              5s ago   17      orders',
@@ -293,7 +293,7 @@ describe('a state', () => {
     ]);
   });
 
-  it('is described, with what to do', () => {
+  it('is described, with advice if it is broken', () => {
     const all = [...snapshot.views(snapshot.facts)].map((view) => described(view));
     expect(all[0]?.slice(0, 5)).toEqual([
       'Counter     orders',
@@ -307,7 +307,7 @@ describe('a state', () => {
   });
 });
 
-describe('a name', () => {
+describe('lookup by name', () => {
   const LONG = 'nightly-report-eu-acd0a7fc7fe82791';
   const { facts } = look(
     session('invoices'),
@@ -316,7 +316,7 @@ describe('a name', () => {
     lease('billing', {}, { leaseTransitions: 1 }),
   );
 
-  it('is the original one, or that of the Lease; a lock goes first', () => {
+  it('accepts the original name or the Lease name, and prefers a lock', () => {
     for (const name of ['nightly report / EU', LONG]) {
       expect(findNamed(facts, name)?.lease).toBe(LONG);
     }
@@ -330,7 +330,7 @@ describe('a name', () => {
     ['Biling', ['billing']],
     ['x', []],
     ['something else', []],
-  ])('%s is near to %j', (name, near) => {
+  ])('for %s suggests %j', (name, near) => {
     expect(nearNames(facts, name)).toEqual(near);
   });
 });

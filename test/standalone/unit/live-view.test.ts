@@ -178,7 +178,7 @@ describe('a live view', () => {
   });
 });
 
-it('a list with a selector does not report a holder as missing that ends in order meanwhile', async () => {
+it('a list with a selector does not report a holder as missing if it shuts down between the two lists', async () => {
   const { time, host, holder, requests } = await setUp();
   const slow: Requests = {
     ...requests,

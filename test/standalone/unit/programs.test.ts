@@ -16,7 +16,7 @@ import { Program, type Finished } from '../../../harness/process/program.ts';
 import { filesForTest, listen, type TestFiles } from './local-server.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
-/** More names than a pipe takes at once. */
+/** Enough names to overflow a pipe buffer. */
 const ELECTIONS = Array.from(
   { length: 1_500 },
   (_, index) => `one-of-the-many-elections-of-a-large-cluster-${String(index)}`,
@@ -24,7 +24,10 @@ const ELECTIONS = Array.from(
 const PAGE = 500;
 const AT = '2026-01-02T03:04:05.000000Z';
 
-/** An API server that has elections only, on two pages. It does not answer for the namespace `silent`, and warns of `guarded`. */
+/**
+ * A fake API server that lists only elections, in two pages. It hangs for the namespace `silent`, and sends a warning
+ * for `guarded`.
+ */
 const serve: RequestListener = (request, answer) => {
   const { url = '', headers } = request;
   requests.push({ url, headers });
@@ -64,7 +67,10 @@ beforeEach(async () => {
   files.write('config', JSON.stringify(config));
 });
 
-/** Starts a program of `package.json` by its file alone, as the scripts of pnpm and Windows do. */
+/**
+ * Starts a `bin` of `package.json` by its file path and not through a symlink, like the wrapper scripts of pnpm and
+ * Windows.
+ */
 function start(program: string, ...words: readonly string[]): Program {
   const { bin } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as {
     bin: Record<string, string>;
@@ -78,7 +84,7 @@ function run(...words: readonly string[]): Promise<Finished> {
   return start('leasehold', ...words).finished;
 }
 
-it('completes without ever running the command', async () => {
+it('kubectl completion never runs the command that it completes', async () => {
   const words = ['exec', 'deploy', '--', 'touch', files.path('created')];
   const { output } = await start('kubectl_complete-leasehold', ...words).finished;
   expect(output).toBe(':0\n');
@@ -87,14 +93,14 @@ it('completes without ever running the command', async () => {
   expect(names).toMatch(/^describe\t.*\n:4\n$/);
 });
 
-it('says how it is typed as a plugin', async () => {
+it('the kubectl plugin calls itself "kubectl leasehold" in help and hints', async () => {
   const { output } = await start('kubectl-leasehold', 'ls', '--help').finished;
   expect(output).toMatch(/^Usage: kubectl leasehold ls /);
   const { errors } = await start('kubectl-leasehold', 'describe', 'none', '--server', 's').finished;
   expect(errors).toMatch(/: kubectl leasehold ls --kind server -n billing .* --context here\n/);
 });
 
-it('offers all names of a long list', async () => {
+it('completion offers all names of a paginated list', async () => {
   const { output } = await run('__complete', 'elect', '');
   const names = output.split('\n').map((line) => line.split('\t')[0]);
   expect(names.sort()).toEqual(['', ':4', ...ELECTIONS].sort());
@@ -123,7 +129,7 @@ it.each([
   expect(output.trimEnd().split('\n')).toEqual(expected);
 });
 
-it('acts as the user of the command line in each request, watches too', async () => {
+it('sends the impersonation headers with every request, including watches', async () => {
   const flags = ['--as', 'jane', '--as-group', 'a', '--as-group=b', '--as-uid', '7'];
   const program = start('leasehold', '-nother', '--user=deputy', ...flags, 'watch');
   while (!requests.some(({ url }) => url.includes('watch='))) await once(server, 'request');
@@ -139,7 +145,7 @@ it('acts as the user of the command line in each request, watches too', async ()
   }
 });
 
-it('takes a user and a cluster of the kubeconfig', async () => {
+it('--user and --cluster select entries of the kubeconfig', async () => {
   expect((await run('ls', '--user', 'deputy')).code).toBe(0);
   expect(requests[0]?.headers).toMatchObject({ 'impersonate-user': 'joe' });
   expect((await run('ls', '--cluster', 'wrong')).code).toBe(69);
@@ -148,7 +154,7 @@ it('takes a user and a cluster of the kubeconfig', async () => {
   expect(errors).toContain('has no cluster missing; it has: wrong, right');
 });
 
-it('gives up a request after --request-timeout', async () => {
+it('a request times out after --request-timeout', async () => {
   const silent = await run('ls', '-n', 'silent', '--request-timeout=100ms');
   expect(silent).toMatchObject({ code: 69, output: '' });
   expect((await run('ls', '--request-timeout', 'soon')).code).toBe(64);
@@ -163,7 +169,7 @@ it.each([['ls'], ['ls', '--server', 'x'], ['revoke', 'x', '--yes']])(
   },
 );
 
-it('prints the same in YAML as in JSON', async () => {
+it('-o yaml prints the same data as -o json', async () => {
   for (const words of [['ls'], ['describe', ELECTIONS[0] ?? '']]) {
     const [json, yaml] = await Promise.all([
       run(...words, '-o', 'json'),
@@ -174,13 +180,13 @@ it('prints the same in YAML as in JSON', async () => {
   }
 });
 
-it('omits the titles of tables', async () => {
+it('--no-headers omits the header row', async () => {
   const [first, ...others] = (await run('ls')).output.split('\n');
   expect(first).toMatch(/^ELECTION /);
   expect((await run('ls', '--no-headers')).output).toBe(others.join('\n'));
 });
 
-it('prints commands as people can type them', () => {
+it('suggested commands start with npx if leasehold is installed only in a project', () => {
   typeAs('npx leasehold');
   onTestFinished(() => typeAs('leasehold'));
   const program = new Command();
@@ -196,7 +202,7 @@ it('prints commands as people can type them', () => {
   const file = files.write('node_modules/.bin/leasehold', '');
   expect(isLocal(file, { PATH: '/bin' })).toBe(true);
   expect(isLocal(file, { PATH: `${project}:/bin`, npm_config_user_agent: 'npm' })).toBe(true);
-  // As in the image.
+  // The directory is permanently on the PATH, as in the container image.
   expect(isLocal(file, { PATH: `${project}:/bin` })).toBe(false);
   expect(isLocal('/usr/bin/leasehold', { PATH: '/usr/bin' })).toBe(false);
 });

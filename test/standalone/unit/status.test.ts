@@ -9,7 +9,7 @@ import { done, notFound } from '../sim/world/answers.ts';
 let cluster: TestCluster;
 let one: Leasehold;
 let two: Leasehold;
-/** It holds nothing, and only looks. */
+/** A client that holds nothing and only reads the status. */
 let viewer: Leasehold;
 
 beforeEach(() => {
@@ -24,23 +24,23 @@ afterEach(() => cluster[Symbol.asyncDispose]());
 const FREE = { held: false, state: 'free', holders: [], queue: [], holding: 0, waiting: 0 };
 const who = (entries: readonly StatusEntry[]): unknown[] => entries.map(({ process }) => process);
 
-/** Ends when the cluster does. */
+/** Leaves a wait pending, and ignores its rejection when the cluster shuts down. */
 function waitsFor(wait: Promise<unknown>): void {
   wait.catch(() => undefined);
 }
 
-/** Looks, and fails if that has written anything. */
+/** Awaits a status, and fails if reading it wrote anything. */
 async function seen<T extends Status | readonly Status[]>(status: Promise<T>): Promise<T> {
   const { revision } = cluster.handler.store;
   const result = await status;
   expect(cluster.handler.store.revision).toBe(revision);
-  // It is plain data.
+  // The status must be JSON-serializable.
   expect(JSON.parse(JSON.stringify(result))).toEqual(result);
   return result;
 }
 
-describe('status() tells who has it and who waits, and writes nothing', () => {
-  test('lock', async () => {
+describe('status() reports holders and waiters without writing, for', () => {
+  test('a lock', async () => {
     const lock = viewer.lock('a b');
     expect(await seen(lock.status())).toMatchObject({ ...FREE, name: 'a b', permits: null });
     const held = await one.lock('a b').acquire({ metadata: { why: 'a test' } });
@@ -57,7 +57,7 @@ describe('status() tells who has it and who waits, and writes nothing', () => {
     expect(who((await seen(lock.status())).holders)).toEqual(['two']);
   });
 
-  test('read-write lock and semaphore', async () => {
+  test('a read-write lock and a semaphore', async () => {
     await one.readWriteLock('c').read.acquire();
     waitsFor(two.readWriteLock('c').write.acquire());
     const printers = viewer.semaphore('printers', { permits: 3 });
@@ -71,7 +71,7 @@ describe('status() tells who has it and who waits, and writes nothing', () => {
     expect(status.holders).toMatchObject([{ process: 'one', permits: 2, mode: 'permit' }]);
   });
 
-  test('several locks, in the order of their names', async () => {
+  test('several locks, in the order in which they were given', async () => {
     await one.lock('a').acquire();
     const status = await seen(viewer.lockAll(['z', 'a']).status());
     expect(status.map(({ name, held }) => [name, held])).toEqual([
@@ -80,7 +80,7 @@ describe('status() tells who has it and who waits, and writes nothing', () => {
     ]);
   });
 
-  test('election', async () => {
+  test('an election', async () => {
     const election = viewer.election('controller');
     expect(await seen(election.status())).toMatchObject({ ...FREE, name: 'controller' });
     await one.election('controller', { priority: 2 }).acquire();
@@ -93,7 +93,7 @@ describe('status() tells who has it and who waits, and writes nothing', () => {
     expect(status.holders[0]?.remainingSeconds).toBeGreaterThan(0);
   });
 
-  test('job', async () => {
+  test('a job', async () => {
     const options = { every: '1h', atMost: '10m' } as const;
     const job = viewer.once('report', options);
     expect(await seen(job.status())).toMatchObject({ ...FREE, state: 'idle' });
@@ -111,7 +111,7 @@ describe('status() tells who has it and who waits, and writes nothing', () => {
     expect((await seen(job.status())).held).toBe(false);
   });
 
-  test('group and shards', async () => {
+  test('a group and shards', async () => {
     await one.group('workers').join({ metadata: { port: 1 } });
     waitsFor(one.shards('orders', { count: 3 }).run(() => new Promise(() => undefined)));
     await cluster.advance('10s');
@@ -125,7 +125,7 @@ describe('status() tells who has it and who waits, and writes nothing', () => {
     ]);
   });
 
-  test('counter, latch and barrier', async () => {
+  test('a counter, a latch and a barrier', async () => {
     const states = async (): Promise<Status[]> => [
       await seen(viewer.counter('n').status()),
       await seen(viewer.latch('l', { count: 2 }).status()),
@@ -147,7 +147,7 @@ describe('status() tells who has it and who waits, and writes nothing', () => {
     expect(barrier?.queue).toMatchObject([{ process: 'one' }]);
   });
 
-  test('lock of a lock server', async () => {
+  test('a lock on a lock server', async () => {
     cluster.server('orders');
     const order = one.server('orders').lock('order-17');
     expect(await cluster.settled(order.status())).toMatchObject(FREE);
@@ -162,14 +162,14 @@ describe('status() tells who has it and who waits, and writes nothing', () => {
   });
 });
 
-test('a holder that ends between the reads does not look dead', async () => {
+test('status() does not report a holder as dead if it shuts down between two reads', async () => {
   await one.lock('a').acquire();
   const { handler } = cluster;
   const clock = one.clock;
   const reads: string[] = [];
   const get = async (name: string): Promise<LeaseOutcome> => {
     reads.push(name);
-    // The lock was read, and its holder releases it and ends.
+    // After the lock was read, its holder releases it and closes its session.
     if (reads.length === 2) await cluster.settled(one.close());
     const body = handler.store.get('leases', `default/${name}`) as Lease | undefined;
     return body ? done(body, clock.wall()) : notFound(name);
@@ -183,7 +183,7 @@ test('a holder that ends between the reads does not look dead', async () => {
   expect(reads).toEqual(['a', expect.stringMatching(/^one-/), 'a']);
 });
 
-test('each says what is wrong', async () => {
+test('status() rejects for a Lease of another kind, an aborted signal or a closed client', async () => {
   await one.counter('n').add(1);
   const election = viewer.election('n').status();
   await expect(election).rejects.toMatchObject({

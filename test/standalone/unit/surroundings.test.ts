@@ -7,7 +7,7 @@ function pod(startedAt: Record<string, number>) {
   return { node: 'n', startedAt: new Map(Object.entries(startedAt)) };
 }
 
-it('a process has ended if its container was started again since', () => {
+it('hasRestarted is true if the container of the session started after the session', () => {
   const [before, soon, later] = [BEGAN - 5_000, BEGAN + 2_000, BEGAN + 3_000];
   const session = (container?: string) => ({ startedAt: BEGAN, container });
   expect(hasRestarted(session('app'), pod({ app: later, proxy: before }))).toBe(true);
@@ -18,7 +18,7 @@ it('a process has ended if its container was started again since', () => {
   expect(hasRestarted(session('app'), pod({}))).toBe(false);
 });
 
-it('without the name of the container, all of the Pod must have been started again', () => {
+it('hasRestarted requires all containers to have restarted if the session names none', () => {
   const session = { startedAt: BEGAN, container: undefined };
   const [before, later] = [BEGAN - 5_000, BEGAN + 70_000];
   expect(hasRestarted(session, pod({ app: later, proxy: later }))).toBe(true);
