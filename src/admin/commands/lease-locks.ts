@@ -111,7 +111,7 @@ export function leaseLocks(cluster: Cluster, flags: ClusterFlags): Locks {
         title: name,
         argument: [name],
         hearing:
-          'The holder sees the request at once if it watches the lock, which it does after a second.',
+          'The holder receives the request immediately once it has held the lock for a second.',
         ask: (reason, holders) =>
           askToRelease(
             workshop,
@@ -160,16 +160,16 @@ function warning({ entry, session }: Holder, namespace: string): string {
     return `Its session was revoked, so a waiter will free the lock${when}.`;
   }
   if (!entry || session?.state !== 'present') {
-    return 'It is unknown whether its process still runs. If it does, it continues beside the next holder, and only the fencing token protects what they write to.';
+    return 'It is unknown whether its process still runs. If it does, it runs concurrently with the next holder, and only the fencing token protects the data that they write.';
   }
   if (!isSilent(session)) {
-    return `WARNING: this is a steal. The holder renewed ${seconds(session.renewedAgo ?? 0)} ago, and may live. If so, it continues until it notices: at once if it watches the lock, else at its next renewal, within ${seconds(session.ttl / 3)}; later if it is paused or cut off. Until then two processes are at work, and only the fencing token protects what they write to.`;
+    return `WARNING: this is a steal. The holder renewed ${seconds(session.renewedAgo ?? 0)} ago, and may be alive. If so, it continues until it notices: immediately if it watches the lock, otherwise at its next renewal, within ${seconds(session.ttl / 3)}; later if it is paused or partitioned. Until then two processes are working, and only the fencing token protects the data that they write.`;
   }
   const left = mayHoldFor(session);
-  const all = `To free all that it holds: ${cmd`leasehold revoke ${entry.session} -n ${namespace}`}`;
+  const all = `To free all its locks: ${cmd`leasehold revoke ${entry.session} -n ${namespace}`}`;
   return left === 0
-    ? `Its process is dead, paused or cut off, and has lost its locks by its own clock. Waiters free them without help. ${all}`
-    : `Its process is dead, paused or cut off. If it is not dead, it may continue for another ${seconds(left)}, and only the fencing token protects what it and the next holder write to. ${all}`;
+    ? `Its process is dead, paused or partitioned, and its locks have expired by its own clock. Waiters free them automatically. ${all}`
+    : `Its process is dead, paused or partitioned. If it is not dead, it may continue for another ${seconds(left)}, and only the fencing token protects the data that it and the next holder write. ${all}`;
 }
 
 async function take(workshop: Workshop, name: string, holder: Holder): ReturnType<Loser['take']> {
@@ -184,7 +184,7 @@ async function take(workshop: Workshop, name: string, holder: Holder): ReturnTyp
   const others = released.kind === 'gone' ? released.holders.map(partyText) : [];
   const why =
     released.kind === 'revived'
-      ? `the holder of lock ${name} was silent and renews again; run this again to take the lock anyway`
+      ? `the holder of lock ${name} has resumed renewing; run this again to take the lock anyway`
       : `attempt ${id} does not hold lock ${name} any more; ${others.length === 0 ? 'nobody does' : `it is held by ${others.join(', ')}`}`;
   return { result: released.kind, why };
 }

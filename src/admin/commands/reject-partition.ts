@@ -22,7 +22,7 @@ export async function refusePart(api: Pick<LeaseApi, 'get'>, lock: string): Prom
   if (read.kind !== 'done' || read.body.metadata.labels?.[ROLE_LABEL] !== SERVER_ROLE) return;
   throw new LeaseholdError(
     'FOREIGN_LEASE',
-    `lock ${lock} belongs to the processes of lock server ${server}, which divide their work by it: leave it to them`,
+    `lock ${lock} is an internal lock of lock server ${server}, which uses it to distribute its partitions: do not take or change it`,
   );
 }
 

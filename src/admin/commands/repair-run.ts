@@ -118,7 +118,7 @@ export class RepairRun {
     if (this.#flags.yes) return undefined;
     const isThere = isatty(0);
     if (isThere && (await saysYes(question))) return undefined;
-    const why = ': stdin is no terminal, so nobody can be asked; add --yes';
+    const why = ': stdin is not a terminal, so there is no confirmation prompt; add --yes';
     say(`nothing was changed${isThere ? '' : why}`);
     await this.report({ result: 'declined' });
     return EXIT.declined;

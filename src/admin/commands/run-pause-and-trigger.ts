@@ -42,7 +42,7 @@ export function runPause(name: string, flags: PauseFlags, isPause: boolean): Pro
     show(run, name, { record, now });
     run.paragraph(
       isPause
-        ? 'Its processes skip its ticks until you resume it. A run that has begun goes on.'
+        ? 'Its processes skip its ticks until you resume it. A run in progress continues.'
         : 'It runs at its next tick. Ticks that were skipped are not caught up.',
     );
     const declined = await run.confirm(isPause ? 'Pause it?' : 'Resume it?');
@@ -74,8 +74,8 @@ export function runTrigger(name: string, flags: RepairFlags): Promise<number> {
     show(run, name, job);
     run.paragraph(
       record.run
-        ? 'One of its processes runs it once, when its present run has ended, but only if that is within a minute.'
-        : 'One of its processes runs it once, at once, outside of its schedule.',
+        ? 'One of its processes runs it once after the current run, provided that this run ends within a minute.'
+        : 'One of its processes runs it once, immediately, outside of its schedule.',
     );
     const declined = await run.confirm('Run it?');
     if (declined !== undefined) return declined;
@@ -87,11 +87,11 @@ export function runTrigger(name: string, flags: RepairFlags): Promise<number> {
       reason: 'Triggered',
       message: 'the job was triggered by leasehold trigger',
     });
-    run.line('Its processes were asked; waiting until one has begun the run.');
+    run.line('The run was requested; waiting for a process to start it.');
     const outcome = await awaitRun(run.workshop, lease, request);
     if (outcome.kind === 'not-begun') {
       run.complain(
-        `no process has begun the run within a minute, and none will: check whether one is up that runs job ${name} with a leasehold newer than 0.1.0, and whether another run goes on: ${cmd`leasehold describe ${name} -n ${run.namespace}`}`,
+        `no process started the run within a minute, so the request was withdrawn: check that a process with a leasehold newer than 0.1.0 runs job ${name}, and that no other run is in progress: ${cmd`leasehold describe ${name} -n ${run.namespace}`}`,
       );
       await run.report({ result: 'not-begun', eventWritten });
       return EXIT.timeout;

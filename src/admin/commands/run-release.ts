@@ -41,7 +41,7 @@ async function ask(
     run.complain(
       unreadable === undefined
         ? `nobody holds lock ${lock.title}${by} in namespace ${run.namespace}`
-        : `nobody can be asked for lock ${name}: the annotation of its holder ${unreadable} cannot be read`,
+        : `cannot request the release of lock ${name}: the annotation of its holder ${unreadable} cannot be read`,
     );
     return notHeld(lock);
   }
@@ -51,7 +51,7 @@ async function ask(
     ['reason', given === '' ? 'none' : given],
   ]);
   run.paragraph(
-    `${lock.hearing} It decides itself whether to release the lock. Programs that do not use 'releaseRequested' ignore the request.`,
+    `${lock.hearing} Releasing the lock is up to the holder. Programs that do not use 'releaseRequested' ignore the request.`,
   );
   const nothing = { result: 'gone', asked: [], kept: [] };
   run.about('ReleaseRequest', { lock: name, server, reason: given, ...nothing });
@@ -106,7 +106,7 @@ async function take(
     const several = record ? idsOf(record) : [];
     if (flags.attempt === undefined && several.length > 1) {
       run.complain(
-        `lock ${name} has several holders: choose one by --attempt ${several.join(' | ')}`,
+        `lock ${name} has several holders: choose one with --attempt ${several.join(' | ')}`,
       );
       return EXIT.usage;
     }
@@ -134,7 +134,7 @@ async function take(
   run.about('Release', { lock: name, server, attempt: id, session: sessionResult(session) });
   if (!flags.force) {
     run.complain(
-      'nothing was changed: ask the holder for the lock by --ask; taking it is a steal, which needs --force',
+      'nothing was changed: request a release with --ask; stealing the lock needs --force',
     );
     await run.report({ result: 'declined' });
     return EXIT.declined;
@@ -145,7 +145,7 @@ async function take(
   const { result } = taken;
   if (result !== 'released') return run.unchanged(taken.why, { result });
   const { granted, deleted, confirmed, holderAsked, from } = taken;
-  const doubt = confirmed ? '' : ' (the answer was lost; the record shows it)';
+  const doubt = confirmed ? '' : ' (the response was lost, but the Lease confirms it)';
   const next =
     granted.length > 0
       ? `granted to ${granted.map(partyText).join(', ')}`

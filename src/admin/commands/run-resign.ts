@@ -82,10 +82,10 @@ async function decide(
   if (awaited.kind === 'still-leads') {
     await run.report({ result: awaited.kind, renewedSince: awaited.renewed, eventWritten });
     const why = awaited.renewed
-      ? 'it has renewed since, so its work is still ending, or its library does not know the request'
-      : 'it has not renewed since, so it is paused or cut off, or dead and soon succeeded';
+      ? 'it has renewed since, so its work is still stopping, or its library ignores the request'
+      : 'it has not renewed since, so it is paused, partitioned, or dead and about to be replaced';
     run.complain(
-      `${old} still leads election ${name}: ${why}. The request stands; to take it back: ${cmd`kubectl annotate lease ${term.lease.metadata.name} -n ${run.namespace} ${RESIGN_ANNOTATION}-`}`,
+      `${old} still leads election ${name}: ${why}. The request remains active; to withdraw it: ${cmd`kubectl annotate lease ${term.lease.metadata.name} -n ${run.namespace} ${RESIGN_ANNOTATION}-`}`,
     );
     return EXIT.timeout;
   }
@@ -128,12 +128,12 @@ function show(run: RepairRun, name: string, term: ShownTerm, flags: ResignFlags)
 
 function warning(writer: string | undefined, flags: ResignFlags): string {
   if (flags.force) {
-    return 'WARNING: the Lease is taken from a leader that does not know it. It may take it right back. If another candidate takes it, two may believe to lead until the old leader notices: with leasehold at its next renewal (2s by default), with client-go at its renew deadline (10s by default).';
+    return 'WARNING: the Lease is taken without notifying the leader, which may take it right back. If another candidate takes it, both may act as leader until the old leader notices: with leasehold at its next renewal (2s by default), with client-go at its renew deadline (10s by default).';
   }
   const orderly =
     'The leader sees the request at its next renewal, tells its work to stop, and resigns when that has ended.';
   if (writer === undefined || writer === MANAGER) return orderly;
-  return `${orderly} NOTE: this Lease is renewed by ${writer}. Unless that uses leasehold it does not know such a request: restart it, or see --force.`;
+  return `${orderly} NOTE: this Lease is renewed by ${writer}. Unless that program uses leasehold, it ignores the request: restart it, or see --force.`;
 }
 
 /** The field manager of the last renewal. */

@@ -27,7 +27,7 @@ export function runResize(name: string, flags: ResizeFlags): Promise<number> {
     const semaphore = await findSemaphore(run.workshop, name, stated);
     if (semaphore) return change(run, semaphore, permits);
     return run.notFound(
-      `nobody holds or waits for permits of ${name}, so there is no Lease in namespace ${run.namespace}: check the name and -n, or add --stated N with the number that its programs state`,
+      `nobody holds or waits for permits of ${name}, so there is no Lease in namespace ${run.namespace}: check the name and -n, or add --stated N with the limit that its programs are configured with`,
       'lock',
       ['resize', name, '--permits', flags.permits],
     );
@@ -103,19 +103,21 @@ function consequences(semaphore: ShownSemaphore, permits: number): string[] {
   const held = heldOf(semaphore);
   if (permits === 0) {
     texts.push(
-      'Nobody is let in any more until the number is raised. Nothing is taken from those who hold.',
+      'No waiter is admitted until the limit is raised. Current holders keep their permits.',
     );
   } else if (permits < limit) {
     const wait =
-      held > permits ? `: ${String(held)} are held, so nobody is let in until fewer are` : '';
-    texts.push(`Nothing is taken from those who hold${wait}.`);
+      held > permits
+        ? `: ${String(held)} are held, so no waiter is admitted until enough are released`
+        : '';
+    texts.push(`Current holders keep their permits${wait}.`);
   } else if (record && record.queue.length > 0) {
     texts.push('Waiters are admitted in the order of the queue, as far as there is room.');
   }
   const large = record?.queue.find(({ of, weight }) => of === stated && weight > permits);
   if (large && permits > 0) {
     texts.push(
-      `WARNING: ${large.session} waits for ${counted(large.weight, 'permit')}, more than there will be: it waits until the number is raised, and so do all waiters behind it.`,
+      `WARNING: ${large.session} waits for ${counted(large.weight, 'permit')}, more than the new limit: it waits until the limit is raised, and so do all waiters behind it.`,
     );
   }
   const entries = record ? [...record.holders, ...record.queue] : [];
@@ -148,7 +150,7 @@ function done(
   permits: number,
   { deleted, confirmed }: Extract<Resized, { kind: 'resized' }>,
 ): string {
-  const doubt = confirmed ? '' : ' (the answer was lost; the record shows it)';
+  const doubt = confirmed ? '' : ' (the response was lost, but the Lease confirms it)';
   const rest = deleted
     ? 'its programs state that, and nobody uses it, so its Lease was deleted'
     : permits === stated

@@ -101,7 +101,7 @@ async function decide(run: RepairRun, shown: Shown): Promise<number> {
     const why =
       revoked.kind === 'gone'
         ? 'ended by itself meanwhile'
-        : 'was silent and renews again, so its process lives; run this again to revoke it anyway';
+        : 'has resumed renewing, so its process is alive; run this again to revoke it anyway';
     return run.unchanged(`session ${name} ${why}`, { result: revoked.kind });
   }
   if (revoked.kind === 'revoked') run.line(`Session ${name} was revoked.`);
@@ -160,14 +160,14 @@ function warning({ session, isAlive, isObserved }: Shown): string {
   }
   if (isAlive) {
     const lives = isObserved
-      ? 'its process lives. It'
-      : `its process renewed ${seconds(session.renewedAgo ?? 0)} ago, and may live. Then it`;
-    return `WARNING: ${lives} loses all of its locks at its next renewal, within ${seconds(session.ttl / 3)}, and until then continues beside the next holders: only the fencing token protects what they write to. If you can, end the process instead: then it releases its locks.`;
+      ? 'its process is alive. It'
+      : `its process renewed ${seconds(session.renewedAgo ?? 0)} ago, and may be alive. If so, it`;
+    return `WARNING: ${lives} loses all of its locks at its next renewal, within ${seconds(session.ttl / 3)}, and until then runs concurrently with the next holders: only the fencing token protects the data that they write. If you can, stop the process instead: then it releases its locks.`;
   }
   const left = mayHoldFor(session);
   return left === 0
-    ? 'Its process is dead, paused or cut off, and has lost its locks by its own clock. They become free at once, or after their lock-delay.'
-    : `It does not renew. If its process is paused or cut off and not dead, it may rely on its locks for another ${seconds(left)}. Until then only the fencing token protects what they write to.`;
+    ? 'Its process is dead, paused or partitioned, and its locks have expired by its own clock. They become free at once, or after their lock-delay.'
+    : `It does not renew. If its process is paused or partitioned rather than dead, it may rely on its locks for another ${seconds(left)}. Until then only the fencing token protects the data that it and the next holders write.`;
 }
 
 function settledText(name: string, { held, holders, deleted, error }: SettledLock): string {

@@ -13,11 +13,12 @@ import { withLocks, type Viewer, type WatchFlags } from './with-locks.ts';
 export async function watch(flags: WatchFlags, signals: SignalHandling): Promise<number> {
   const { name, output, server, allNamespaces = false } = flags;
   if (server !== undefined && name === undefined) {
-    const why = 'name the lock: of a lock server, one lock is watched at a time';
+    const why =
+      '--server needs the name of a lock: only one lock of a lock server can be watched at a time';
     throw new Failure(EXIT.usage, why);
   }
   const cluster = await untilOver(openCluster(flags), signals.waiting);
-  let state: 'new' | 'hears' | 'fails' = 'new';
+  let state: 'new' | 'connected' | 'interrupted' = 'new';
   const viewer: Viewer = {
     changed(change) {
       const line =
@@ -28,13 +29,13 @@ export async function watch(flags: WatchFlags, signals: SignalHandling): Promise
     },
     hears(what) {
       const before = state;
-      state = 'hears';
-      if (before !== 'hears') say(before === 'new' ? `watching ${what}` : 'watching again');
+      state = 'connected';
+      if (before !== 'connected') say(before === 'new' ? `watching ${what}` : 'watching again');
       return before === 'new';
     },
     fails(why) {
-      if (state === 'hears') say(`${why}; trying again`);
-      state = 'fails';
+      if (state === 'connected') say(`${why}; trying again`);
+      state = 'interrupted';
     },
   };
   return withLocks(cluster, flags, { name: 'watch', lock: name }, async (locks) => {

@@ -103,7 +103,7 @@ function unreachable(
   }
   const why = serverTroubles(troubles).join('; ');
   const command = inPod ? `: ${inPod}` : '';
-  return `${name} cannot be reached from here (${why}); from outside of a cluster its Pods often cannot: then run this in a Pod${command}`;
+  return `${name} cannot be reached from here (${why}); its Pods are often unreachable from outside the cluster, so run this in a Pod${command}`;
 }
 
 /** @param partitions - the partitions that have a reachable server */
@@ -129,7 +129,7 @@ function servedLocks(
       const { snapshot, locks } = await snapshotOf(cluster, server, told);
       const missing = PARTITIONS - partitions.length;
       const parts = (count: number): string =>
-        `${counted(count, 'part')} of ${String(PARTITIONS)} of ${printableName}`;
+        `${counted(count, 'partition')} of ${String(PARTITIONS)} of ${printableName}`;
       return {
         snapshot,
         facts: locks,
@@ -150,7 +150,7 @@ function servedLocks(
           }
           if (missing === 0) return 0;
           say(
-            `${parts(missing)} cannot be asked: no server has taken over yet, or it cannot be reached from here. Their locks are missing above`,
+            `${parts(missing)} cannot be queried: no server has taken over yet, or it cannot be reached from here. Their locks are missing above`,
           );
           return EXIT.unreachable;
         },
@@ -234,7 +234,7 @@ function servedLocks(
                 entry,
                 session: await readSession(run.workshop, entry.session),
                 warning:
-                  'WARNING: this is a steal. The server tells the holder at once, but cannot stop it, and one that is paused or cut off does not hear it. Until it notices, two processes may be at work, and only the fencing token protects what they write to.',
+                  'WARNING: this is a steal. The server notifies the holder immediately, but cannot stop it, and a paused or partitioned holder misses the notification. Until it notices, two processes may be working, and only the fencing token protects the data that they write.',
                 take: () => take(server, name, entry, record.holders),
               },
         nobody: `nobody holds lock ${name} of server ${server.name}${by} in namespace ${namespace}`,

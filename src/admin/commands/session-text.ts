@@ -21,7 +21,7 @@ export function sessionText(session: SessionState | undefined, silent?: boolean)
     case 'foreign':
       return 'unknown: the Lease with this name is not a session';
     case 'blank':
-      return 'revoked: dead for everybody';
+      return 'revoked: all processes treat it as dead';
     case 'present': {
       if (session.renewedAgo === undefined) return 'exists, but its last renewal is unknown';
       const ago = seconds(session.renewedAgo);

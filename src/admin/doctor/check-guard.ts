@@ -87,7 +87,7 @@ export function judgeGuard({ missing, label }: GuardSeen, namespace: string): Fi
           ] as const)
         : ([
             'info',
-            'the guard: not installed. It is optional: with it the API server itself refuses to steal locks',
+            'the guard: not installed. It is optional: with it the API server itself rejects writes that steal locks',
           ] as const);
     return { ...base, level, message, remedy: installRemedy() };
   }
@@ -104,12 +104,12 @@ export function judgeGuard({ missing, label }: GuardSeen, namespace: string): Fi
   }
   if (label === 'warn') {
     const message = `the guard only warns in namespace ${namespace}, and refuses nothing`;
-    const remedy = `if nobody is warned any more: ${cmd`kubectl label --overwrite namespace ${namespace} ${LABEL}=enforced`}`;
+    const remedy = `once it causes no more warnings: ${cmd`kubectl label --overwrite namespace ${namespace} ${LABEL}=enforced`}`;
     return { ...base, level: 'info', message, remedy };
   }
   if (enforced === false) {
     const message = `the guard: installed, but does not guard namespace ${namespace}, only single Leases that have its label`;
-    const remedy = `see first whom it would refuse, as programs with client-go cannot lead there: ${cmd`kubectl label namespace ${namespace} ${LABEL}=warn`}`;
+    const remedy = `first check which clients it would reject, because programs with client-go cannot lead there: ${cmd`kubectl label namespace ${namespace} ${LABEL}=warn`}`;
     return { ...base, level: 'info', message, remedy };
   }
   const message = `the guard: installed; whether it guards namespace ${namespace} cannot be seen from here`;

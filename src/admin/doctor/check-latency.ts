@@ -111,7 +111,7 @@ export function rated(check: string, what: string, latency: Latency, ttl: number
   const data = { medianMilliseconds: median, p99Milliseconds: p99 };
   const base = { check, message, data };
   if (p99 < ttl / 30) return { ...base, level: 'good' };
-  const remedy = `renewals every ${seconds(ttl / 3)} need a server that answers faster: look at its load (API priority and fairness, etcd's disks) and at the network, or use a longer ttl`;
+  const remedy = `renewals every ${seconds(ttl / 3)} need a faster API server: check its load (API priority and fairness, etcd's disks) and the network, or use a longer ttl`;
   return { ...base, level: p99 < ttl / 6 ? 'warning' : 'bad', remedy };
 }
 
@@ -157,7 +157,7 @@ function failed(
     message: isForbidden
       ? `not measured: not permitted to ${action}`
       : errorOf(outcome, action).message,
-    remedy: isForbidden ? 'see permissions' : 'see what the API server says',
+    remedy: isForbidden ? 'see permissions' : 'see the error of the API server',
   };
 }
 

@@ -113,7 +113,7 @@ function unreadable({ namespace, locks, sessions, snapshot }: Leases): Finding[]
     const holder = sessionOfAttempt(first, sessions);
     const { process, pod, lease } = holder ?? {};
     const lives = holder !== undefined && process !== undefined && !isSilent(holder, snapshot, 1);
-    const who = lives ? `. ${pod ?? process} probably holds it, and lives` : '';
+    const who = lives ? `. ${pod ?? process} probably holds it, and is alive` : '';
     const end =
       pod === undefined
         ? `end ${process ?? lease ?? ''}`

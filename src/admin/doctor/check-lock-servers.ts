@@ -43,7 +43,7 @@ export async function checkLockServers(
     findings.push({
       check: 'lock-server',
       level: 'info',
-      message: `the lock servers were not asked: ${error.message}`,
+      message: `the lock servers were not queried: ${error.message}`,
     });
   }
   return [...findings, ...running.flatMap((view) => alone(view, namespace) ?? [])];
@@ -69,15 +69,16 @@ function byLeases(view: LockServerView, namespace: string): Finding | undefined 
       ...about,
       level: 'bad',
       message: `no server of ${name} runs: applications wait for its locks`,
-      remedy: `see why its Pods do not: ${show}; only if it was uninstalled for good: delete the Leases whose names begin with ${view.lease}`,
+      remedy: `see why its Pods do not: ${show}; only if it was uninstalled permanently: delete the Leases whose names begin with ${view.lease}`,
     };
   }
   if (partsWithoutServer.length === 0) return undefined;
   return {
     ...about,
     level: 'warning',
-    message: `${String(partsWithoutServer.length)} of ${String(view.parts)} parts of the locks of ${name} have no server: applications wait for these`,
-    remedy: 'if a server has just ended, others take over within seconds; else look at their logs',
+    message: `${String(partsWithoutServer.length)} of ${String(view.parts)} partitions of ${name} have no server: applications wait for their locks`,
+    remedy:
+      'if a server has just ended, others take over within seconds; otherwise check their logs',
   };
 }
 
@@ -114,7 +115,7 @@ async function byAnswers(
       ...about,
       level: 'warning',
       message: `${counted(unreachable.length, 'server')} of ${name} cannot be reached from here (${listed(serverTroubles(unreachable), 3)})`,
-      remedy: `nothing if only people outside of the cluster cannot. If applications report it, too, read the log of that server${log}; then see docs/lock-server.md#networks-and-service-meshes`,
+      remedy: `nothing if it is unreachable only from outside the cluster. If applications report it too, read the log of that server${log}; then see docs/lock-server.md#networks-and-service-meshes`,
     };
   }
   const told = await Promise.all(
@@ -127,8 +128,8 @@ async function byAnswers(
     return {
       ...about,
       level: 'warning',
-      message: `nobody answers for ${String(silent)} of ${String(PARTITIONS)} parts of the locks of ${name}: applications wait for these`,
-      remedy: `nothing if a server has started or ended a moment ago; else look at their logs: ${serverPods(name, namespace).show}`,
+      message: `no server responds for ${String(silent)} of ${String(PARTITIONS)} partitions of ${name}: applications wait for their locks`,
+      remedy: `nothing if a server has started or ended a moment ago; otherwise check their logs: ${serverPods(name, namespace).show}`,
     };
   }
   const troubles = told.flatMap(troublesOf);
@@ -138,7 +139,7 @@ async function byAnswers(
       level: 'warning',
       message: `the servers of ${name}: ${listed([...new Set(troubles)], 3)}`,
       remedy:
-        'beyond a limit it refuses applications: let them hold fewer locks, or divide these among several lock servers',
+        'a server rejects requests beyond its limits: hold fewer locks, or spread them over several lock servers',
     };
   }
   const all = `${counted(servers.length, 'server')} of ${name} can be reached, with room for more locks`;
@@ -160,10 +161,10 @@ export function recoveryOf(
   const lasted = Math.max(0, at - since);
   return {
     level: 'warning',
-    message: `${String(recovering.length)} of ${String(PARTITIONS)} parts of the locks of ${name} recover from the crash of a server, for ${durationText(lasted / 1_000)} so far: nobody gets these locks meanwhile`,
+    message: `${String(recovering.length)} of ${String(PARTITIONS)} partitions of ${name} are recovering from a server crash, for ${durationText(lasted / 1_000)} so far: their locks are not granted meanwhile`,
     remedy:
       lasted > LONG_MS
-        ? 'look at the logs of the servers: a recovery takes 15s, or 3 times their --ttl'
+        ? 'check the logs of the servers: a recovery takes 15s, or 3 times their --ttl'
         : 'nothing: it takes 15s, or 3 times the --ttl of the servers',
   };
 }
@@ -175,8 +176,8 @@ export function troublesOf(state: ToldState): string[] {
     is < NEAR * limit ? [] : [`${String(is)} ${what}, of ${String(limit)} at most`];
   return [
     ...near(connections, limits.connections, 'connections to one server'),
-    ...near(ofBusiestClient, limits.ofClient, 'locks of one client in a part'),
+    ...near(ofBusiestClient, limits.ofClient, 'locks of one client in a partition'),
     ...near(longestQueue, limits.ofLock, 'callers wait for one lock'),
-    ...near(entries, limits.ofPartition, 'holders and waiters in a part'),
+    ...near(entries, limits.ofPartition, 'holders and waiters in a partition'),
   ];
 }

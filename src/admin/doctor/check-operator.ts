@@ -41,14 +41,14 @@ export function judgeOperator({ leases, namespaces, at }: Elections, namespace: 
     const elsewhere =
       where === namespace
         ? ''
-        : `; it looks after ${namespace}, too, unless its --namespace says no`;
+        : `; it also watches ${namespace}, unless its --namespace excludes it`;
     const message = `the operator runs in namespace ${where ?? ''}: ${running.spec?.holderIdentity ?? ''} leads${elsewhere}`;
     return { ...base, level: 'good', message };
   }
   if (found) {
     const of = where ?? '';
     const message = `the operator of namespace ${of} does not run: ${lastSeen(found, at)}. The locks of crashed containers wait for their ttl`;
-    const remedy = `see why: ${cmd`kubectl get pods -n ${of} -l app.kubernetes.io/component=operator`}; if it was removed for good: ${cmd`kubectl delete lease ${ELECTION} -n ${of}`}`;
+    const remedy = `see why: ${cmd`kubectl get pods -n ${of} -l app.kubernetes.io/component=operator`}; if it was removed permanently: ${cmd`kubectl delete lease ${ELECTION} -n ${of}`}`;
     return { ...base, level: 'warning', message, remedy };
   }
   const message = `the operator: no namespace has its election ${ELECTION}. It is optional: with it the locks of a crashed container are free within a second`;

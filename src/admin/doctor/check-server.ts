@@ -116,7 +116,7 @@ export function checkClock({ answer, asked, answered }: Reached): Finding {
   return {
     ...base,
     level: 'warning',
-    message: `this machine's clock is ${seconds}s or more ${ahead > behind ? 'ahead of' : 'behind'} the server's. Locks do not depend on it: each process uses its own monotonic clock. But times for people are wrong, and tokens and certificates may be refused`,
+    message: `this machine's clock is ${seconds}s or more ${ahead > behind ? 'ahead of' : 'behind'} the server's. Locks do not depend on it: each process uses its own monotonic clock. But displayed times are wrong, and tokens and certificates may be refused`,
     remedy: 'synchronise the clocks (chrony, systemd-timesyncd)',
     data,
   };
@@ -138,7 +138,7 @@ export async function checkIdentity({ transport }: Cluster): Promise<Finding> {
     return {
       ...base,
       level: 'info',
-      message: 'the server does not show which user it takes us for',
+      message: 'the server does not report the authenticated user',
     };
   }
   return unauthenticated(outcome);

@@ -73,7 +73,7 @@ function endedHolder(
   if (waiting === 0 || !ended) return undefined;
   const { process, session, silentSeconds, sessionRemainingSeconds } = ended;
   const why = isEnded(ended)
-    ? 'has ended: its container was started again'
+    ? 'has ended: its container was restarted'
     : `has probably ended: it renewed ${durationText(silentSeconds ?? 0)} ago`;
   const revoke = cmd`leasehold revoke ${session} --now -n ${namespace}`;
   return {
@@ -149,7 +149,7 @@ function deserted(view: ElectionView, namespace: string): Finding | undefined {
     check: 'stuck',
     level: 'warning',
     message: `election ${view.name} has no leader: ${view.leader ?? 'it'} renewed ${silence} ago, and no candidate takes over`,
-    remedy: `check whether a candidate runs: ${cmd`kubectl get pods -n ${namespace}`}; only if its program was removed for good: ${cmd`kubectl delete lease ${view.lease} -n ${namespace}`}`,
+    remedy: `check whether a candidate runs: ${cmd`kubectl get pods -n ${namespace}`}; only if its program was removed permanently: ${cmd`kubectl delete lease ${view.lease} -n ${namespace}`}`,
     data: { election: view.name, seconds: view.renewedAgoSeconds },
   };
 }
@@ -163,7 +163,7 @@ function troubledJob(facts: ScheduleFacts, at: number, namespace: string): Findi
     const seconds = (at - since) / 1_000;
     const text = {
       late: {
-        message: `job ${name} has been due for ${durationText(seconds)}, and no process begins it`,
+        message: `job ${name} has been due for ${durationText(seconds)}, and no process starts it`,
         remedy: `check whether a process that runs it is up: ${cmd`leasehold describe ${job}`}`,
       },
       paused: {
@@ -171,8 +171,8 @@ function troubledJob(facts: ScheduleFacts, at: number, namespace: string): Findi
         remedy: `if nobody needs that any more: ${cmd`leasehold resume ${job}`}`,
       },
       failing: {
-        message: `the last run of job ${name} ended with outcome ${String(last?.outcome)}${last?.message ? ` (${last.message})` : ''}, and is not tried again`,
-        remedy: `find the reason: ${cmd`leasehold describe ${job}`}; when it is mended, run the job: ${cmd`leasehold trigger ${job}`}`,
+        message: `the last run of job ${name} ended with outcome ${String(last?.outcome)}${last?.message ? ` (${last.message})` : ''}, and is not retried`,
+        remedy: `find the reason: ${cmd`leasehold describe ${job}`}; when it is fixed, run the job: ${cmd`leasehold trigger ${job}`}`,
       },
     }[kind];
     const data = { schedule: name, seconds: Math.floor(seconds) };
@@ -228,7 +228,7 @@ export function deadlocked({ proof, members }: DeadlockView): Trouble {
     check: 'deadlock',
     level: proof === 'possible' ? 'warning' : 'bad',
     message: `deadlock (${proof}): ${listed(waits, MOST_NAMED)}`,
-    remedy: `replace only one of these processes, and the others go on: ${end}`,
+    remedy: `restart just one of these processes, and the others can continue: ${end}`,
     data: { namespace, proof, locks: members.map(({ holds }) => holds.name) },
   };
 }

@@ -22,7 +22,7 @@ export function advice(view: View, { restarted, deadlock }: Known = {}): Advice[
     case 'Session':
       return view.state === 'overdue' && view.holds.length > 0
         ? [
-            'If its process is gone, free its locks now instead of when somebody wants them:',
+            'If its process is gone, free its locks now instead of when the next waiter arrives:',
             revocation(view.lease, view.namespace),
           ]
         : [];
@@ -86,9 +86,9 @@ function lockAdvice(view: LockView): Advice[] {
     }
     const process = printable(holder.process ?? holder.session);
     return [
-      `${process} lives, and probably holds it. End it first, or two could hold the lock:`,
+      `${process} is alive, and probably holds it. Stop it first, or the lock could have two holders:`,
       ending(holder, namespace),
-      'When it has ended, remove the annotation. Nobody gets the lock before:',
+      'When it has ended, remove the annotation. The lock is blocked until then:',
       { command },
     ];
   }
@@ -111,11 +111,11 @@ function lockAdvice(view: LockView): Advice[] {
     case 'blank':
       return [
         holder.lockDelaySeconds === 0
-          ? 'Nothing: the next process that looks passes it on.'
+          ? 'Nothing: the next process that reads the lock hands it over.'
           : `Nothing: a waiter passes it on ${durationText(holder.lockDelaySeconds)} after it has noticed that.`,
       ];
     case 'void':
-      return ['Nothing: the next process that looks passes it on.'];
+      return ['Nothing: the next process that reads the lock hands it over.'];
     case 'missing':
       return [
         `A waiter passes it on ${durationText(holder.ttlSeconds)} after it has found the session missing. To do it now, if the process is gone:`,
@@ -134,7 +134,7 @@ function endedAdvice(
   const ended = holders.find(({ session }) => restarted.has(session));
   if (!ended) return undefined;
   return [
-    `${printable(ended.process ?? ended.session)} has taken it before its container was started again, so that process has ended. To free all its locks:`,
+    `${printable(ended.process ?? ended.session)} acquired it before its container was restarted, so that process has ended. To free all its locks:`,
     revocation(ended.session, namespace, true),
   ];
 }
@@ -159,7 +159,7 @@ function idleAdvice({ queue, permits, namespace }: LockView): Advice[] {
 function servedAdvice(view: LockView): Advice[] {
   return view.state === 'held' || view.state === 'free'
     ? patienceAdvice(view)
-    : ['Nothing: the server frees it when it has not heard of that process for some seconds.'];
+    : ['Nothing: the server frees it after a few seconds without a heartbeat from that process.'];
 }
 
 /** The holder that determines the state of the lock. */
@@ -200,12 +200,12 @@ function patienceAdvice(view: LockView): Advice[] {
   return [
     `${printable(process ?? session)} holds it. If it should have released it by now:`,
     releaseRequested === null
-      ? 'Ask it. It decides itself, so nothing can go wrong:'
-      : 'It was asked to release it, and decides itself. To ask again:',
+      ? 'Request a release. This is safe, because the holder decides:'
+      : 'A release was already requested, and is up to the holder. To request it again:',
     { command: cmd`leasehold release ${lock} --ask` },
     'Or replace its process. All its locks are free when it has ended:',
     ending(slowest, namespace),
-    'Or take this lock from it. If it lives, two processes work until it notices:',
+    'Or take this lock from it. If it is alive, two hold it until it notices:',
     { command: cmd`leasehold release ${lock} --force` },
   ];
 }

@@ -274,7 +274,10 @@ function sessionFields(view: SessionView, surroundings: Surroundings): Field[] {
     ['Renewed', agoText(view.renewedAgoSeconds, view.renewed)],
     ['Ttl', durationText(view.ttlSeconds) + (left ?? '')],
     ['Void', voidAttempts.map(printable).join(' ') || undefined],
-    ['Challenge', given(view.challenge, (id) => `a waiter asks whether it knows ${printable(id)}`)],
+    [
+      'Challenge',
+      given(view.challenge, (id) => `a waiter asks it to confirm attempt ${printable(id)}`),
+    ],
   ];
 }
 
@@ -341,9 +344,9 @@ function sessionText(entry: EntryView): string {
     case 'overdue':
       return `${coloured('overdue')}: not renewed for ${leftText(entry).replace('-', '')} beyond its ttl${old}`;
     case 'blank':
-      return `${coloured('blank')}: revoked, dead for everybody${old}`;
+      return `${coloured('blank')}: revoked, so all processes treat it as dead${old}`;
     case 'missing':
-      return `${coloured('missing')}: its Lease is gone, or was made again`;
+      return `${coloured('missing')}: its Lease was deleted or recreated`;
   }
 }
 

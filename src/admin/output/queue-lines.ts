@@ -63,8 +63,8 @@ function waiterNotes(waiter: EntryView): string[] {
 /** Notes about unusual states of an entry: abandoned, challenged, or written by a newer version. */
 export function notesOf(entry: EntryView): string[] {
   return [
-    entry.void ? 'void: its owner disowns it' : '',
-    entry.challenged ? 'challenged: a waiter asks whether its owner knows it' : '',
+    entry.void ? 'void: its process has abandoned it' : '',
+    entry.challenged ? 'challenged: a waiter asks its process to confirm it' : '',
     entry.formatVersion > 1
       ? `written by a newer leasehold (format ${String(entry.formatVersion)}), so this one never changes it`
       : '',

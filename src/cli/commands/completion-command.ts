@@ -65,7 +65,7 @@ const MANUAL = `
 Completes commands, options, namespaces, and names of locks, elections, jobs
 and sessions, which it reads from the cluster.
 
-For good
+To enable it permanently
   bash  echo 'source <(leasehold completion bash)' >> ~/.bashrc
   zsh   echo 'source <(leasehold completion zsh)' >> ~/.zshrc   # after compinit
   fish  leasehold completion fish > ~/.config/fish/completions/leasehold.fish
@@ -79,7 +79,7 @@ export function addCompletionCommand(program: Command): void {
   program
     .command('completion')
     .summary('print a completion script for your shell')
-    .description('Prints a script that completes the words of leasehold in your shell.')
+    .description('Prints a shell completion script for leasehold.')
     .usage('SHELL')
     .addArgument(new Argument('<shell>').choices(Object.keys(SCRIPTS)))
     .addHelpText('after', MANUAL + plainExitCodesHelp([]))

@@ -5,19 +5,19 @@ import { plainExitCodesHelp } from '../../cli-runtime/exit-codes.ts';
 import { SignalHandling } from '../../cli-runtime/signal-receiver.ts';
 
 const MANUAL = `
-Shows in the browser what needs attention and how to mend it, and all locks,
-elections, jobs and lock servers, live. Each has a page: who has it, who waits,
-and who had it since this program was started. It runs until Ctrl-C.
+Shows current problems and their fixes in the browser, with a live view of all
+locks, elections, jobs and lock servers. Each has a page with its holders, its
+waiters, and its history since the dashboard started. Runs until Ctrl-C.
 
-It shows all namespaces if you may list their Leases, else that of the context;
-with -n only that one. The buttons do what 'leasehold release', 'revoke',
-'resign', 'resize', 'pause', 'resume' and 'trigger' do, and delete Pods. Each
-asks first, and changes nothing if somebody else has done so meanwhile.
+It shows all namespaces if you may list their Leases, otherwise the namespace of
+the context. -n selects one namespace. The buttons run 'leasehold release',
+'revoke', 'resign', 'resize', 'pause', 'resume' and 'trigger', and delete Pods.
+Each asks for confirmation, and does nothing if the state has changed meanwhile.
 
-It needs nothing in the cluster and has your permissions: list and watch on
-leases to look, and what the commands need to repair. It listens on 127.0.0.1
-only, and answers nobody without the secret in the address that it prints. Do
-not pass that address on: who has it can do on this machine what you can.
+It needs nothing installed in the cluster and uses your permissions: list and
+watch on leases to view, and those of each command to repair. It listens only on
+127.0.0.1, and rejects requests without the secret in the URL that it prints. Do
+not share that URL: anyone on this machine who has it can act as you.
 
 Examples
   leasehold dashboard
@@ -39,7 +39,7 @@ export function addDashboardCommand(program: Command): void {
     .usage('[options]')
     .option('--port <number>', 'listen here instead of on a free port')
     .option('--no-open', 'print the address, but open no browser')
-    .option('--read-only', 'leave out all buttons that change something');
+    .option('--read-only', 'hide all buttons that change something');
   addClusterOptions(command)
     .addHelpText('after', MANUAL + EXIT_CODES)
     .action(async (flags: DashboardFlags) => {

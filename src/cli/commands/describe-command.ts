@@ -4,22 +4,21 @@ import { plainExitCodesHelp } from '../../cli-runtime/exit-codes.ts';
 import type { DescribeFlags } from '../../admin/commands/run-describe.ts';
 
 const MANUAL = `
-Shows everything that the Leases say about one lock, election, schedule or
-session, and what you can do about it: who holds or leads since when, and
-whether that process lives; who waits, in the order of grants; and for a
-schedule when the job runs, and how its last run ended.
+Shows the details of one lock, election, schedule or session, and what you can
+do about it: the holder or leader, since when, and whether its process is alive;
+the waiters, in queue order; and for a schedule, when the job runs and how its
+last run ended.
 
 The name is the one that applications use, or the name of the Lease. If several
 match, a lock comes first, then an election, then a session. A lock that nobody
 holds or waits for has no Lease, so there is nothing to describe.
 
 'since' is a time by the writer's clock. Ages compare it with the API server's
-clock. The process itself stops relying on its locks when a fifth of the ttl is
-left.
+clock. A process considers its locks lost when a fifth of the TTL is left.
 
-With --server it asks that lock server, as an application does. Else it reads
-only, and needs the verb list on leases. With list on events it shows the
-latest Events, with get on pods the nodes of holders.
+With --server it queries that lock server like an application. Otherwise it is
+read-only, and needs the verb list on leases. With list on events it also shows
+the latest Events, and with get on pods the nodes of the holders.
 
 Examples
   leasehold describe invoices -n billing

@@ -29,8 +29,8 @@ no containers and schedules nothing, and everybody with the kubeconfig has all
 permissions. It starts within a second and needs no Docker: use it to try out
 leasehold, and for tests.
 
-It has lock servers inside: leasehold.server('orders') works at once, with any
-name. If you run 'leasehold server orders' yourself, that one has the locks.
+Lock servers are built in: leasehold.server('orders') works with any name. If
+you run 'leasehold server orders' yourself, that server is used instead.
 
 It prints a line for your shell. In another terminal:
   export KUBECONFIG=...                         the line that it printed
@@ -73,7 +73,7 @@ export function addDevCommand(program: Command): void {
     .description('Runs a Kubernetes API server in this process, for development and tests.')
     .usage('[options]')
     .option('--port <number>', 'listen here instead of on a free port')
-    .option('--state <file>', 'keep everything in this file')
+    .option('--state <file>', 'persist all state in this file')
     .option(
       '--kubeconfig <file>',
       'write the kubeconfig here instead of into a temporary directory',

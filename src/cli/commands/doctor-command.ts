@@ -4,25 +4,25 @@ import type { DoctorFlags } from '../../admin/doctor/diagnose.ts';
 import { plainExitCodesHelp } from '../../cli-runtime/exit-codes.ts';
 
 const MANUAL = `
-Checks everything from where it runs. So run it where the application runs, too:
+The results depend on where it runs, so also run it in the application's Pod:
   kubectl exec POD -- npx leasehold doctor
 
-Names what is bad first, then warnings, each with its remedy, and counts the
-rest. It checks
+Prints errors first, then warnings, each with a remedy, and counts the other
+results. It checks
   the configuration, and whether the API server can be reached
   the versions of leasehold, Node and Kubernetes
   this machine's clock against the server's
   whether fencing tokens fit into 64 bits
   the permissions for each use, with the rule to add if one is missing
-  how fast the API server answers, and which outage the ttl tolerates
-  silent sessions, stuck locks and deadlocks, with the command that repairs them
-  whether the lock servers can be reached, and are enough
+  the API server's latency, and how long an outage the TTL tolerates
+  overdue sessions, stuck locks and deadlocks, with commands to repair them
+  whether the lock servers are reachable, and have enough replicas
   whether the guard protects this namespace, and whether an operator runs
 
-It only reads, with two exceptions. It asks lock servers, if there are any, with
-a session of its own. And --write also measures writes, on Leases of
-its own named leasehold-doctor-*, which it deletes at once. Without permission
-to list Leases it skips the checks of sessions and locks.
+It is read-only, with two exceptions. To query lock servers, it creates its own
+session. With --write it measures writes on temporary Leases named
+leasehold-doctor-*, which it deletes immediately. Without permission to list
+Leases it skips the checks of sessions and locks.
 
 Examples
   leasehold doctor -n billing
@@ -47,7 +47,7 @@ export function addDoctorCommand(program: Command): void {
         'namespace',
       ),
     )
-    .option('--verbose', 'show what is good, too')
+    .option('--verbose', 'also show checks that passed')
     .addOption(
       new Option('-o, --output <format>', 'output for programs').choices(['json', 'yaml']),
     );

@@ -38,7 +38,7 @@ Python and .NET can take part. Give all of them the same durations.
 
 The command gets LEASEHOLD_ELECTION, LEASEHOLD_IDENTITY and LEASEHOLD_FENCE in
 its environment. The fence is a number that grows with every term: systems that
-the command writes to should refuse lower ones.
+the command writes to should reject lower ones.
 
 When the leader is asked to resign
   by 'leasehold resign' or by a candidate with a higher --priority, the command
@@ -53,16 +53,15 @@ When the term is lost
   processes is true here, too.
 
 With --http
-  programs in any language can ask who leads, and the command may be missing:
+  programs in any language can query the leader, and the command is optional:
     GET /          {"name": "..."}: the Pod or host that leads; empty if nobody
                    does, or if that is not known yet
     GET /leader    200 if this process leads, otherwise 503
     GET /healthz   200
-  A program that does work of the leader asks before each step. The answer that
-  this process leads counts for --lease-duration minus --renew-deadline, 5 s by
-  default, from when the program asked. Nobody else leads within that time, so
-  leasehold may need as long to resign. With hostNetwork, see 'leasehold probe
-  --help'.
+  Check /leader before each step that only the leader may do. A 200 response is
+  valid for --lease-duration minus --renew-deadline (5 s by default) after the
+  request was sent. No other candidate leads during that time, so resigning may
+  take as long. With hostNetwork, see 'leasehold probe --help'.
 
 Examples
   leasehold elect scheduler -- node scheduler.js
@@ -80,14 +79,14 @@ const EXIT_CODES = exitCodesHelp([
 export function addElectCommand(program: Command): void {
   const command = program
     .command('elect')
-    .summary('run a command while leading, or tell others who leads')
-    .description('Runs a command while this candidate leads: one of all candidates at a time.')
+    .summary('run a command while leading, or serve leader status')
+    .description('Runs a command while this candidate is the leader of an election.')
     .usage('NAME [options] [-- COMMAND [ARGUMENT...]]')
     .argument('<name>', 'the election')
     .argument('[command...]', 'what to run, and its arguments')
     .option(
       '--lease-duration <duration>',
-      'how long others wait for a silent leader: whole seconds',
+      'how long candidates wait for a leader that stops renewing: whole seconds',
       '15s',
     )
     .option('--renew-deadline <duration>', 'how long a leader continues without a renewal', '10s')
@@ -104,7 +103,7 @@ export function addElectCommand(program: Command): void {
     .option('--value <text>', 'text to publish while it leads, such as an address')
     .option(
       '--http <address>',
-      'tell other programs who leads, at an address such as :4040 or 127.0.0.1:4040',
+      'serve the leader status over HTTP, at an address such as :4040 or 127.0.0.1:4040',
     );
   addConnectionOptions(command)
     .addHelpText('after', MANUAL + EXIT_CODES)
@@ -126,7 +125,7 @@ async function elect(name: string, command: readonly string[], flags: ElectFlags
   try {
     if (command.length === 0 && http === undefined) {
       throw invalid(
-        'what to run is missing: give a command after --, or --http to tell other programs who leads',
+        'nothing to run: give a command after --, or --http to serve the leader status',
       );
     }
     const scope = `election ${name} of namespace ${flags.namespace ?? '(not given)'}`;

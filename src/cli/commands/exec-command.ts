@@ -40,7 +40,7 @@ came. A name can be any text of up to 1,024 characters.
 
 The command gets LEASEHOLD_LOCK and LEASEHOLD_FENCE in its environment. The
 fence is a number that grows with every holder: systems that the command writes
-to should refuse lower ones. Signals are forwarded to its process group.
+to should reject lower ones. Signals are forwarded to its process group.
 
 When the lock is lost
   because it could not be renewed for four fifths of the ttl, or because
@@ -56,9 +56,9 @@ When the command ends
   continues without the lock.
 
 In a terminal
-  the command gets the terminal, including Ctrl-C and Ctrl-Z, if stdin and
-  stdout are one and /bin/sh supports job control. A suspended leasehold does
-  not renew, so the command is killed after the ttl.
+  the command controls the terminal, including Ctrl-C and Ctrl-Z, if stdin and
+  stdout are a terminal and /bin/sh supports job control. A suspended leasehold
+  does not renew, so the command is killed after the TTL.
 
 Examples
   leasehold exec migrations -- npm run migrate
@@ -94,7 +94,7 @@ export function addExecCommand(program: Command): void {
     )
     .option(
       '--lock-delay <duration>',
-      'how much longer it stays taken, for requests still on their way: 1s to 3600s',
+      'extra time that it stays taken, for requests still in flight: 1s to 3600s',
     )
     .option('--metadata <key=value>', "shown by 'leasehold describe'; may be repeated", withPair);
   addConnectionOptions(command)

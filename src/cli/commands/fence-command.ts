@@ -11,17 +11,17 @@ interface FenceFlags {
 const DATABASES = ['postgres', 'mysql', 'redis'] as const;
 
 const MANUAL = `
-A process can freeze while it holds a lock, and write when another one has it.
-This prints a script that lets your database refuse such late writes. Run it or
-save it as a migration. It says how to remove it. It can run again, and upgrades
-an earlier version of itself without losing tokens.
+A process can freeze while it holds a lock, and write after another process has
+acquired it. This prints a script that makes your database reject such late
+writes. Run it or save it as a migration; its comments explain how to remove it.
+It is idempotent, and upgrades earlier versions without losing tokens.
 
 Begin each transaction with the fencing token of its lock, held.fence, before
 you read anything:
   PostgreSQL  SELECT leasehold.fence('prices', 81240)
   MySQL       CALL leasehold_fence('prices', 81240)
 
-It fails if a later holder has done that:
+The call fails if a later holder has already used its token:
   stale fencing token 81240: 81252 has been used since (lock prices)
 
 A token can exceed 64 bits. Pass it as a decimal or a string ($1::numeric in
@@ -30,11 +30,11 @@ PostgreSQL), never as a float.
 Transactions of the same lock wait for each other. So limit how long a frozen
 process can keep one open: idle_in_transaction_session_timeout in PostgreSQL.
 
---table  also refuses writes to the table by transactions that forget the token.
+--table  also rejects writes to the table by transactions that pass no token.
          PostgreSQL also checks its partitions. Run the script again after you
          add one: until then, TRUNCATE of that partition needs no token.
          MySQL cannot check TRUNCATE and cascades of foreign keys, and a
-         connection that has shown the latest token may write on without it.
+         connection that has passed the latest token once can keep writing.
 --lock   names the lock of the table. Tables can share one. If each row has its
          own, write the column in braces: 'account-{id}'. A new row needs no
          token until its lock has had one. In MySQL, write a binary key in the
@@ -55,7 +55,7 @@ In Redis Cluster, load the function on every primary:
   redis-cli --cluster-only-masters --cluster call HOST:PORT \\
     FUNCTION LOAD REPLACE "$(leasehold fence redis)"
 
-In a new Kubernetes cluster, tokens begin low again: delete the stored ones.
+In a new Kubernetes cluster, tokens start low again: delete the stored ones.
 
 Examples
   leasehold fence postgres --table prices | psql shop
@@ -70,11 +70,11 @@ Exit code: 0, or
 export function addFenceCommand(program: Command): void {
   program
     .command('fence')
-    .summary('print a script with which a database refuses late writes')
+    .summary('print a script that makes a database reject late writes')
     .description('Prints a script with which your database checks fencing tokens.')
     .usage(`${DATABASES.join('|')} [options]`)
     .addArgument(new Argument('<database>', 'mysql is also for MariaDB').choices(DATABASES))
-    .option('--table <name>', 'refuse writes to this table without a token')
+    .option('--table <name>', 'reject writes to this table without a token')
     .option('--lock <name>', 'the lock that protects the table (default: its name)')
     .addHelpText('after', MANUAL)
     .action(run);
@@ -88,7 +88,9 @@ async function run(database: (typeof DATABASES)[number], flags: FenceFlags): Pro
     await print(REDIS_FENCE);
   } else if (database === 'mysql') {
     if (fenced && fenced.path.length > 1) {
-      throw invalid('--table is a name without its database: name that to the mysql client');
+      throw invalid(
+        '--table must not include the database: pass the database to the mysql client instead',
+      );
     }
     const { mysqlFence } = await import('../fence/mysql.ts');
     await print(mysqlFence(fenced));

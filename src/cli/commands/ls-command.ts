@@ -6,7 +6,7 @@ import type { ListFlags } from '../../admin/commands/with-locks.ts';
 const KINDS = ['lock', 'election', 'session', 'schedule', 'state', 'server', 'all'];
 
 const MANUAL = `
-Lists what the Leases say. It only sends list requests, and needs the verb list
+Reads the state from Leases. It sends only list requests and needs the verb list
 on leases. Ages are computed by the API server's clock, to the second. A lock
 that nobody holds or waits for has no Lease and is not listed.
 
@@ -15,8 +15,8 @@ The state of a lock
   overdue      the session was not renewed for its ttl. The first waiter takes
                the lock over. Without a waiter it stays like this until somebody
                wants the lock.
-  blank, void  its holder is dead or disowns it. The next process that looks
-               passes the lock on.
+  blank, void  its holder's session was revoked, or the holder abandoned the
+               attempt. The next process that reads the lock hands it over.
   missing      the session was deleted. A waiter passes the lock on one ttl
                after it has noticed that.
   unreadable   an annotation cannot be read. That blocks the lock until somebody
@@ -26,14 +26,14 @@ The state of a lock
 Sessions are the heartbeats of processes. TTL LEFT is the time until others may
 consider a process dead; if negative, it has been overdue for that long.
 
-A lock server has one line. --server lists its locks: it asks the servers as an
-application does, so it needs that role. If it cannot reach their Pods directly,
-it goes through the API server, with get and create on pods/portforward.
+A lock server is listed as one row. --server lists its locks: it queries the
+servers like an application, so it needs the same Role. If their Pods are not
+reachable, it forwards a port, which needs get and create on pods/portforward.
 
 --deadlocks lists only processes that wait for each other, one line each: the
-first waits for what the second holds, and so on in a circle.
+first waits for what the second holds, and so on in a cycle.
 
-In a narrow terminal long names lose their middle, and some columns are omitted;
+In a narrow terminal, long names are truncated and some columns are omitted;
 -o wide shows everything. States: docs/cli.md. JSON: docs/cli-json.md.
 
 Examples
@@ -60,7 +60,7 @@ export function addLsCommand(program: Command): void {
         'yaml',
       ]),
     )
-    .option('--no-headers', 'omit the titles of tables')
+    .option('--no-headers', 'omit the header rows')
     .addOption(
       new Option('--kind <kind>', 'list only this kind; all: other Leases, too').choices(KINDS),
     )

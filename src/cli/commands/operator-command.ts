@@ -53,8 +53,8 @@ const EXIT_CODES = plainExitCodesHelp([
 export function addOperatorCommand(program: Command): void {
   const command = program
     .command('operator')
-    .summary('reclaim locks of ended containers')
-    .description('Reclaims locks as soon as the container of their holder has ended.')
+    .summary('reclaim locks of terminated containers')
+    .description('Reclaims locks as soon as the container of their holder has terminated.')
     .usage('[options]')
     .option(
       '-n, --namespace <name>',

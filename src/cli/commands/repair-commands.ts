@@ -3,27 +3,27 @@ import { addRepair } from '../../admin/commands/options.ts';
 import type { PauseFlags } from '../../admin/commands/run-pause-and-trigger.ts';
 
 const RELEASE_MANUAL = `
-With --ask, leaves a request for all holders, or for that of --attempt. They
-decide whether they release the lock. A program sees the request by
-'held.releaseRequested', and others ignore it. 'leasehold exec' prints it. Then
-waits up to 5s, and says whether they still hold the lock.
+With --ask, sends a release request to all holders, or to the one selected by
+--attempt. Each holder decides whether to release the lock. Programs receive the
+request through 'held.releaseRequested', and 'leasehold exec' prints it. The
+command then waits up to 5s, and reports whether the lock is still held.
 
 With --force, takes the lock from its holder and grants it to the next waiter.
-This steals the lock, as leasehold cannot stop the process. A holder that
-watches its lock notices at once, another one at its next renewal, within a
-third of the ttl, and one that is paused or cut off when it continues. Until
-then two processes may be at work, and only the fencing token protects what they
-write to. So consider first:
+This steals the lock, because leasehold cannot stop the process. A holder that
+watches its lock notices immediately, other holders at their next renewal
+(within a third of the TTL), and a paused or partitioned holder only when it
+recovers. Until then two processes may be working, and only the fencing token
+protects the data that they write. Consider these alternatives first:
   --ask                 the holder releases the lock when its work permits
   ending the process    it releases its locks; if it is killed, they are free
                         after the ttl
   leasehold revoke      frees all locks of a dead process, and checks whether it
                         is dead
 
-It shows the holder and the state of its process, and asks you first. Nothing is
-changed if that holder has released the lock meanwhile, or if its session was
-silent and renews again. To remove a holder that cannot be read ('unreadable' in
-leasehold ls), name its --attempt.
+It shows the holder and the state of its process, and asks for confirmation.
+Nothing is changed if that holder has released the lock meanwhile, or if its
+session had stopped renewing and has resumed. To remove a holder that is
+'unreadable' in leasehold ls, select it with --attempt.
 
 With --server it does the same to a lock of that lock server.
 
@@ -46,13 +46,12 @@ session that holds a lock.
 First it checks for a little over a third of the ttl whether the session renews
 (not with --now), and shows what it holds and waits for. Then it asks you.
 
-  It renews       Its process lives. It will lose all of its locks at its next
-                  renewal. Until then it continues beside the next holders. If
-                  you can, end the process instead.
-  It is silent    Its process is dead, paused or cut off. By its own clock, it
-                  stops relying on its locks four fifths of the ttl after its
-                  last renewal. If it renews before you have answered, nothing
-                  is changed.
+  It renews       The process is alive. It will lose all of its locks at its
+                  next renewal, and until then runs concurrently with the next
+                  holders. If you can, stop the process instead.
+  It is silent    The process is dead, paused or partitioned. It considers its
+                  locks lost four fifths of the TTL after its last renewal. If
+                  it renews before you confirm, nothing is changed.
 
 Needs get, list, update and delete on leases, and create on events to write an
 Event on the session and on each lock that it held.
@@ -71,12 +70,12 @@ leader. A leader that uses leasehold sees the request at its next renewal (every
 ended. --to NAME lets a candidate lead next, by its identity or the name of its
 Pod.
 
-A leader with another library (such as client-go) does not know the request.
-Restart it, or use --force: that releases the Lease in the leader's name,
-without telling it. If another candidate takes it, two processes lead until the
-old leader notices: at its next renewal with leasehold, at its renew deadline
-(10s by default) with client-go. Until then only a fencing token protects what
-they write to.
+A leader that uses another library (such as client-go) ignores the request.
+Restart it, or use --force, which releases the Lease without notifying the
+leader. If another candidate takes the Lease, two processes lead until the old
+leader notices: at its next renewal with leasehold, at its renew deadline (10s
+by default) with client-go. Until then only a fencing token protects the data
+that they write.
 
 Only the term that you saw is ended. If somebody else leads by then, nothing is
 changed. Needs get and update on leases, and create on events to write an Event
@@ -90,20 +89,20 @@ Examples
 `;
 
 const RESIZE_MANUAL = `
-Changes how many permits of a semaphore may be in use, without a change of the
-programs that use it. They still state their own number, but the one in the
-semaphore's Lease counts. Shows how many permits are in use, and asks you first.
+Changes how many permits of a semaphore may be in use, without changing the
+programs that use it. The limit in the semaphore's Lease overrides the "stated"
+limit, which is the one configured in the programs. Shows how many permits are
+in use, and asks for confirmation.
 
   more       waiters are admitted as far as there is room
   fewer      holders keep their permits, and nobody is admitted until there is
              room again
-  0          nobody is admitted any more, and waiters go on waiting
+  0          no waiter is admitted; all of them keep waiting
   as stated  cancels the change
 
-The number that the programs state is in their entries in the Lease. If nobody
-uses the semaphore, or the entries disagree, as during a rollout, name it by
---stated. If somebody else has changed the number since you saw it, nothing is
-changed.
+The stated limit is read from the entries in the Lease. If the semaphore is
+unused, or the entries disagree, as during a rollout, pass it with --stated. If
+another user has changed the limit since it was shown, nothing is changed.
 
 Needs get, create, update and delete on leases, and create on events to write an
 Event on the Lease. If the guard is enforced, it also needs the verb steal.
@@ -117,10 +116,10 @@ Examples
 
 const PAUSE_MANUAL = `
 While a job is paused, its processes skip its ticks. They need no restart. A run
-that has begun goes on, but is not tried again if it fails. 'leasehold trigger'
+in progress continues, but is not retried if it fails. 'leasehold trigger'
 still runs the job. 'leasehold describe' shows who has paused it, and why.
 
-Processes with leasehold 0.1.0 do not know this, and run the job on.
+Processes with leasehold 0.1.0 ignore the pause and keep running the job.
 
 Needs get and update on leases, and create on events to write an Event on the
 Lease.
@@ -144,14 +143,14 @@ Examples
 `;
 
 const TRIGGER_MANUAL = `
-One of the processes that run the job runs it once, at once, outside of its
-schedule. The command waits until the run has begun, and prints its process. It
-does not wait for the end: see 'leasehold describe'.
+Makes one of the job's processes run it once, immediately, outside of its
+schedule. The command waits until the run has started, and prints its process.
+It does not wait for the run to finish: see 'leasehold describe'.
 
 If the job runs already, the processes wait until that run has ended. After a
 minute the request is withdrawn. A paused job runs, too.
 
-Processes with leasehold 0.1.0 do not know this.
+Processes with leasehold 0.1.0 ignore the request.
 
 Needs get and update on leases, and create on events to write an Event on the
 Lease.
@@ -166,7 +165,7 @@ Examples
 export function addRepairCommands(program: Command): void {
   const release = program
     .command('release')
-    .summary('ask the holder for a lock, or take it')
+    .summary('request or force the release of a lock')
     .description(
       'Asks the holder of a lock to release it, or takes it and grants it to the next waiter.',
     )
@@ -176,7 +175,7 @@ export function addRepairCommands(program: Command): void {
     .addOption(
       new Option('--reason <text>', 'with --ask: the reason, for the holder').conflicts('force'),
     )
-    .option('--force', 'take the lock, although its holder may be at work')
+    .option('--force', 'take the lock, although its holder may still be working')
     .option('--attempt <id>', 'which holder, if there are several or it cannot be read')
     .option('--server <name>', 'the lock server that has the lock');
   addRepair(
@@ -207,7 +206,7 @@ export function addRepairCommands(program: Command): void {
     .usage('NAME [options]')
     .argument('<name>', 'the election')
     .option('--to <candidate>', 'who should lead next')
-    .option('--force', 'take the Lease from a leader that does not know the request')
+    .option('--force', 'take the Lease from a leader that ignores the request')
     .option(
       '--timeout <duration>',
       'how long to wait for it (default: the duration of the Lease, at least 5s)',
@@ -229,7 +228,7 @@ export function addRepairCommands(program: Command): void {
     .usage('NAME --permits N [options]')
     .argument('<name>', 'the semaphore')
     .requiredOption('--permits <n>', 'how many may be in use, from 0 to 1000000')
-    .option('--stated <n>', 'the number that its programs state, if it is unknown');
+    .option('--stated <n>', 'the limit configured in its programs, if the Lease lacks it');
   addRepair(
     resize,
     RESIZE_MANUAL,
@@ -243,7 +242,7 @@ export function addRepairCommands(program: Command): void {
     .description('Pauses a scheduled job, until it is resumed.')
     .usage('NAME [options]')
     .argument('<name>', 'the job')
-    .option('--reason <text>', 'why, for people');
+    .option('--reason <text>', 'a reason to show to other users');
   addRepair(pause, PAUSE_MANUAL, [], async () => {
     const { runPause } = await import('../../admin/commands/run-pause-and-trigger.ts');
     return (name, flags: PauseFlags) => runPause(name, flags, true);
@@ -269,7 +268,7 @@ export function addRepairCommands(program: Command): void {
   addRepair(
     trigger,
     TRIGGER_MANUAL,
-    [['76', 'no process has begun the run within a minute, and none will']],
+    [['76', 'no process started the run within a minute, so the request was withdrawn']],
     async () => (await import('../../admin/commands/run-pause-and-trigger.ts')).runTrigger,
   );
 }

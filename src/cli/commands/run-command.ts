@@ -18,7 +18,7 @@ When the command dies
   by a signal, for lack of memory, or by an exit without close(), leasehold run
   revokes its session, passes its locks on and releases its elections. That
   takes milliseconds instead of the ttl. If the API server does not answer, it
-  goes on until the ttl is over, for up to a minute, or 5 s after TERM or INT.
+  retries until the TTL expires, for up to a minute, or 5 s after TERM or INT.
   It never changes the exit code. Before that, it sends only two requests for
   /version, when the command first connects, and closes the idle connection
   after 55 s. If the command has closed its client, it sends nothing afterwards.
@@ -26,7 +26,7 @@ When the command dies
 Only the command itself
   is known to have died, not the processes that it has started. With 'npm start'
   or 'sh -c' the application is another process: leasehold run prints a warning
-  and leaves its locks to the ttl. Start the program directly, or use exec in
+  and its locks expire by TTL. Start the program directly, or use exec in
   the script. It has to run as the same user as leasehold run. If the command
   has given work to other processes, that may continue for a moment.
 

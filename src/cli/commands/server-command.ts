@@ -34,15 +34,16 @@ second. They connect by the name of the server:
 
   await leasehold.server('orders').lock('order-17').run(work);
 
-Run two or more servers with the same name in one namespace. Each one owns a
-part of the locks. If a server ends, the others take over, and no application
-loses a lock. One that crashes starts again by itself. There are no certificates
-to install: a server makes its own, and publishes its fingerprint in a Lease.
-Whoever may use Leases of the namespace may use the server.
+Run two or more servers with the same name in one namespace. Each one owns some
+partitions of the locks. If a server stops, the others take over, and no
+application loses a lock. A crashed server restarts automatically. There are no
+certificates to install: a server generates its own, and publishes the
+fingerprint in a Lease. Any client that may use the Leases of the namespace may
+use the server.
 
 Runs until INT or TERM. Then it hands its locks over to the other servers.
-Outside of a Pod it ends, too, if there are servers in Pods that it cannot
-reach: applications there could not reach it. --advertise says that they can.
+Outside of a Pod it also exits if it cannot reach the servers in Pods, because
+applications there could not reach it either. --advertise disables that check.
 
 Examples
   leasehold server orders
@@ -66,9 +67,13 @@ export function addServerCommand(program: Command): void {
     .option('--port <number>', 'port for applications; 0 for any free port', '7118')
     .option(
       '--advertise <address>',
-      'address for applications, with a port if theirs is another (default: POD_IP, or the address of this machine)',
+      'address that applications connect to, with a port if it differs from --port (default: POD_IP, or the address of this machine)',
     )
-    .option('--ttl <duration>', 'how long others wait for a silent server: whole seconds', '5s')
+    .option(
+      '--ttl <duration>',
+      'how long others wait for a server that stops renewing: whole seconds',
+      '5s',
+    )
     .option(
       '--http-port <number>',
       'port of /metrics, /healthz and /readyz; 0 for any free port',
@@ -134,7 +139,7 @@ async function runServer(
     if (advertise?.port === probes.port) {
       // Only a warning: the address may be a load balancer that maps this port to the right one.
       say(
-        `--advertise names port ${String(probes.port)}, which has the metrics here: it must lead to --port`,
+        `--advertise names port ${String(probes.port)}, which is the metrics port here: it must be routed to --port`,
       );
     }
     const network = tlsNetwork({ port, advertise, maxSockets: memory.maxSockets });

@@ -10,11 +10,11 @@ ended (Ctrl-C). With a name it prints only what happens to that lock, election
 or session, and what the session of that name does. 'leasehold ls' shows what
 exists already. Reads only. Needs the verbs list and watch on leases.
 
-The locks by which lock servers divide their work are left out, as in
-'leasehold ls'. --kind all shows them, too.
+The internal locks of lock servers are omitted, as in 'leasehold ls'. --kind all
+includes them.
 
-With --server it asks that lock server once a second. So it misses who held the
-lock for less than that.
+With --server it polls that lock server once per second, so it can miss shorter
+holds.
 
 Some types of changes (all are in docs/cli-json.md)
   acquired, released   a free lock is held; the holder released it

@@ -8,11 +8,11 @@ const TICK_MS = 250;
 const GAUGES: readonly (readonly [name: string, of: keyof HostFigures, help: string])[] = [
   ['connections', 'connections', 'Connections of applications.'],
   ['clients', 'clients', 'Processes that the server knows.'],
-  ['partitions', 'partitions', 'Parts of the locks that this server owns, of 16.'],
+  ['partitions', 'partitions', 'Partitions that this server owns, out of 16.'],
   [
     'recovering',
     'recovering',
-    'Parts that wait for clients of the last owner, and keep back what those may hold.',
+    'Partitions that wait for clients of the previous owner, and withhold the locks that those may hold.',
   ],
   ['locks', 'locks', 'Locks that somebody holds or waits for.'],
   ['entries', 'entries', 'Holders and waiters.'],
@@ -20,9 +20,13 @@ const GAUGES: readonly (readonly [name: string, of: keyof HostFigures, help: str
 
 const COUNTERS: readonly (readonly [name: string, of: keyof HostFigures, help: string])[] = [
   ['grants', 'granted', 'Locks that were granted.'],
-  ['forgotten_clients', 'forgotten', 'Processes that have said goodbye, or were found dead.'],
+  [
+    'forgotten_clients',
+    'forgotten',
+    'Processes that have disconnected gracefully, or were found dead.',
+  ],
   ['refusals', 'refused', 'Requests and connections that a limit has refused.'],
-  ['lost_locks', 'lost', 'Locks of processes that have said nothing for their ttl.'],
+  ['lost_locks', 'lost', 'Locks lost by processes that sent no heartbeat for their TTL.'],
 ];
 
 /** The metrics and the readiness of a lock server. `docs/metrics.md` explains each one. */

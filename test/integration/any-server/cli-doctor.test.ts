@@ -99,34 +99,37 @@ test('doctor reports broken Leases and suggests commands that repair them', asyn
   expect(found('locks', after)?.level).toBe('good');
 });
 
-onlyIf(!isEmbedded).test('doctor reports missing permissions with the RBAC rule to add', async () => {
-  const { cluster, namespace } = fixture();
-  const { kubeconfig } = await fixture().pod('candidate', 'candidate');
-  const bad = (await findings(1, '--kubeconfig', kubeconfig)).filter(
-    ({ level }) => level === 'bad',
-  );
-  expect(bad.map(({ data }) => data?.use)).toEqual(['locks (exec)', 'elections (elect)']);
-  expect(bad[0]?.remedy).toContain('apiGroups: ["coordination.k8s.io"], resources: ["leases"]');
-  const subject = { kind: 'ServiceAccount', name: 'candidate', namespace } as const;
-  await cluster.grant(namespace, subject, [
-    {
-      apiGroups: ['coordination.k8s.io'],
-      resources: ['leases'],
-      verbs: ['get', 'watch', 'create', 'update'],
-    },
-  ]);
-  const candidate = await findings(0, '--kubeconfig', kubeconfig);
-  // Without cluster-wide read access, these are reported as unknown rather than as not installed.
-  for (const optional of ['operator', 'guard']) {
-    const unknown = { level: 'info', data: { installed: null } };
-    expect(found(optional, candidate)).toMatchObject(unknown);
-  }
-  const unseen = { level: 'warning', remedy: expect.any(String) as string };
-  expect(found('leases', candidate)).toMatchObject(unseen);
-  const owner = { identity: 'candidate', pod: 'candidate' };
-  expect(found('session-owner', candidate)?.data).toMatchObject(owner);
-  expect(found('latency', candidate)?.level).not.toBe('warning');
-});
+onlyIf(!isEmbedded).test(
+  'doctor reports missing permissions with the RBAC rule to add',
+  async () => {
+    const { cluster, namespace } = fixture();
+    const { kubeconfig } = await fixture().pod('candidate', 'candidate');
+    const bad = (await findings(1, '--kubeconfig', kubeconfig)).filter(
+      ({ level }) => level === 'bad',
+    );
+    expect(bad.map(({ data }) => data?.use)).toEqual(['locks (exec)', 'elections (elect)']);
+    expect(bad[0]?.remedy).toContain('apiGroups: ["coordination.k8s.io"], resources: ["leases"]');
+    const subject = { kind: 'ServiceAccount', name: 'candidate', namespace } as const;
+    await cluster.grant(namespace, subject, [
+      {
+        apiGroups: ['coordination.k8s.io'],
+        resources: ['leases'],
+        verbs: ['get', 'watch', 'create', 'update'],
+      },
+    ]);
+    const candidate = await findings(0, '--kubeconfig', kubeconfig);
+    // Without cluster-wide read access, these are reported as unknown rather than as not installed.
+    for (const optional of ['operator', 'guard']) {
+      const unknown = { level: 'info', data: { installed: null } };
+      expect(found(optional, candidate)).toMatchObject(unknown);
+    }
+    const unseen = { level: 'warning', remedy: expect.any(String) as string };
+    expect(found('leases', candidate)).toMatchObject(unseen);
+    const owner = { identity: 'candidate', pod: 'candidate' };
+    expect(found('session-owner', candidate)?.data).toMatchObject(owner);
+    expect(found('latency', candidate)?.level).not.toBe('warning');
+  },
+);
 
 test('doctor finds an operator in another namespace', async () => {
   const { cluster } = fixture();
@@ -141,21 +144,24 @@ test('doctor finds an operator in another namespace', async () => {
   expect(operator).toMatchObject({ level: 'good', data: { installed: true, running: true } });
 });
 
-onlyIf(!isEmbedded).test('doctor reports whether the guard is enforced in the namespace', async () => {
-  await using guarded = await Guarded.open();
-  const { namespace } = fixture();
-  expect(found('guard', await findings(0))).toMatchObject({
-    level: 'info',
-    remedy: expect.stringContaining(
-      `kubectl label namespace ${namespace} leasehold.dev/guard=warn`,
-    ) as string,
-    data: { installed: true, enforced: false },
-  });
-  expect(found('guard', await findings(0, '-n', guarded.namespace))).toMatchObject({
-    level: 'good',
-    data: { installed: true, enforced: true },
-  });
-});
+onlyIf(!isEmbedded).test(
+  'doctor reports whether the guard is enforced in the namespace',
+  async () => {
+    await using guarded = await Guarded.open();
+    const { namespace } = fixture();
+    expect(found('guard', await findings(0))).toMatchObject({
+      level: 'info',
+      remedy: expect.stringContaining(
+        `kubectl label namespace ${namespace} leasehold.dev/guard=warn`,
+      ) as string,
+      data: { installed: true, enforced: false },
+    });
+    expect(found('guard', await findings(0, '-n', guarded.namespace))).toMatchObject({
+      level: 'good',
+      data: { installed: true, enforced: true },
+    });
+  },
+);
 
 test('doctor stops at a missing kubeconfig or namespace, an unreachable server, or invalid credentials', async () => {
   const { cluster } = fixture();

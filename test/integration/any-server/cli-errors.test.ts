@@ -94,11 +94,14 @@ describe('the CLI prints a one-line error', () => {
     expect({ code, errors }).toEqual({ code: 0, errors: '' });
   });
 
-  test.each(['resign', 'release --force'])('%s: if the Lease belongs to another program', async (command) => {
-    const name = `foreign-to-${command.slice(0, 7)}`;
-    await fixture().create({ metadata: { name }, spec: { holderIdentity: 'somebody' } });
-    expectError(await fixture().run(...command.split(' '), name, '--yes'), 73, new RegExp(name));
-  });
+  test.each(['resign', 'release --force'])(
+    '%s: if the Lease belongs to another program',
+    async (command) => {
+      const name = `foreign-to-${command.slice(0, 7)}`;
+      await fixture().create({ metadata: { name }, spec: { holderIdentity: 'somebody' } });
+      expectError(await fixture().run(...command.split(' '), name, '--yes'), 73, new RegExp(name));
+    },
+  );
 
   test.each([
     'ls -A',
@@ -144,7 +147,7 @@ describe('the CLI prints a one-line error', () => {
     const port = String(await freePort());
     const ports = ['--http-port', port, '--advertise', `127.0.0.1:${port}`];
     const server = fixture().start('server', 'orders', '--port', '0', ...ports);
-    await server.said(/which has the metrics here/);
+    await server.said(/which is the metrics port here/);
     await server.end();
   });
 });

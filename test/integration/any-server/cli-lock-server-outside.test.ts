@@ -79,7 +79,7 @@ beforeAll(async () => {
   ]);
   const { leasehold } = await client(cluster, namespace, { identity: 'holding' });
   held = await leasehold.server('orders').lock('order-17').acquire();
-  await eventually('all parts of the locks', async () => {
+  await eventually('a server for every partition', async () => {
     const { output } = await fixture().run('ls');
     return output.match(/^\w+ +serving +\d +16 of 16$/gm)?.length === 2;
   });

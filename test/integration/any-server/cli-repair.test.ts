@@ -99,10 +99,10 @@ describe('release', () => {
     const before = await fixture().mustLease('kept');
     const unforced = await fixture().run('release', 'kept');
     expect(unforced).toMatchObject({ code: 80 });
-    expect(unforced.errors).toMatch(/by --ask; .+ needs --force\n$/);
+    expect(unforced.errors).toMatch(/with --ask; .+ needs --force\n$/);
     const unasked = await fixture().run('release', 'kept', '--force');
     expect(unasked).toMatchObject({ code: 80 });
-    expect(unasked.errors).toMatch(/stdin is no terminal, .*add --yes\n$/);
+    expect(unasked.errors).toMatch(/stdin is not a terminal, .*add --yes\n$/);
     expect(await fixture().json(0, 'release', 'kept', '--force', '--dry-run')).toMatchObject({
       apiVersion: 'cli.leasehold.dev/v1',
       kind: 'Release',
@@ -177,7 +177,7 @@ describe('resize', () => {
     expect(dry.output).toMatch(/permits +2 now, 0 after this\n +stated +2 by its programs\n/);
     expect(dry.output).toMatch(/held +2 by 1 holder\n +queue +1 waiting, the first for 1 permit\n/);
     expect(dry.output).toContain(`leasehold resize gpu --permits 2 -n ${namespace} --kubeconfig `);
-    expect(dry.output).toMatch(/^Nobody is let in any more until the number is raised\./m);
+    expect(dry.output).toMatch(/^No waiter is admitted until the limit is raised\./m);
     // A command stays on one line, so that it can be pasted.
     const prose = dry.output.split('\n').filter((line) => !line.includes('leasehold resize gpu'));
     expect(prose.filter((line) => line.length > 80)).toEqual([]);

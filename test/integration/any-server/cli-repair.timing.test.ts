@@ -34,7 +34,7 @@ test('revoke reports that the session still renews', async () => {
   const session = (await fixture().mustLease('living')).spec?.holderIdentity ?? '';
   const words = ['revoke', session, '--yes'];
   const dry = await fixture().run(...words, '--dry-run');
-  expect(dry.output).toMatch(/WARNING: its process (lives|renewed \d+s ago, and may live)/);
+  expect(dry.output).toMatch(/WARNING: its process (is alive|renewed \d+s ago, and may be alive)/);
   const revoked = await fixture().json(0, ...words);
   expect(revoked).toMatchObject({ seenRenewing: true, result: 'revoked' });
   expect(await program.finished).toMatchObject({ code: 79 });

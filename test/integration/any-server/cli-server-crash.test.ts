@@ -23,7 +23,7 @@ async function startServer(): Promise<{ program: Program; server: number }> {
 }
 
 function allServedBy(count: number): Promise<unknown> {
-  return eventually(`all parts with ${String(count)} servers`, async () => {
+  return eventually(`all partitions served by ${String(count)} servers`, async () => {
     const { output } = await fixture().run('ls');
     return new RegExp(`^orders +serving +${String(count)} +16 of 16$`, 'm').test(output);
   });

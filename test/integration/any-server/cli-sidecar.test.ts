@@ -137,19 +137,22 @@ describe('Pods that share localhost', () => {
   test.each([
     ['sidecar', '--port', '0'],
     ['elect', 'probed', '--http', '127.0.0.1:0'],
-  ])('the probe passes only if the %s command at the port belongs to the same Pod', async (...words) => {
-    const { namespace, environment } = fixture();
-    const program = Program.start([...words, '-n', namespace], {
-      ...environment,
-      LEASEHOLD_POD_UID: 'own',
-    });
-    const [, port = ''] = await program.said(/(?:127\.0\.0\.1:|at port )(\d+)\n/);
-    const [own, other] = await Promise.all([probe('own', port), probe('other', port)]);
-    expect(own).toMatchObject({ code: 0, errors: '' });
-    expect(other.code).toBe(1);
-    expect(other.errors).toContain('belongs to the sidecar of Pod own');
-    await program.end();
-  });
+  ])(
+    'the probe passes only if the %s command at the port belongs to the same Pod',
+    async (...words) => {
+      const { namespace, environment } = fixture();
+      const program = Program.start([...words, '-n', namespace], {
+        ...environment,
+        LEASEHOLD_POD_UID: 'own',
+      });
+      const [, port = ''] = await program.said(/(?:127\.0\.0\.1:|at port )(\d+)\n/);
+      const [own, other] = await Promise.all([probe('own', port), probe('other', port)]);
+      expect(own).toMatchObject({ code: 0, errors: '' });
+      expect(other.code).toBe(1);
+      expect(other.errors).toContain('belongs to the sidecar of Pod own');
+      await program.end();
+    },
+  );
 
   test('the probe fails on another program that responds with 200', async () => {
     await using server = createServer((_, response) => void response.end('ok')).listen(

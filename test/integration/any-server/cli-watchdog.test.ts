@@ -53,7 +53,7 @@ test.each([
   // A shell with job control runs each job in its own process group.
   ['jobs of a shell', 0, 'set -m; sleep 1000 & echo "pid $!"'],
   [
-    'a command whose watchdog could not tell any more that it had started it',
+    'a command whose watchdog died before reporting its PID',
     70,
     'echo "pid $$"; kill -KILL $PPID; while :; do sleep 0.05; done',
   ],

@@ -39,7 +39,7 @@ it('a waiter does not evict a holder whose TTL is 68 years', async () => {
 it.each([
   ['with dates in the far future', {}, { acquireTime: future, renewTime: future }],
   [
-    'with annotations of others up to the limit',
+    'with foreign annotations up to the size limit',
     { annotations: { 'example.com/large': 'x'.repeat(255_000) } },
     undefined,
   ],

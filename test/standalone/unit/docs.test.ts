@@ -61,12 +61,15 @@ describe('the CLI', () => {
     expect(named.sort()).toEqual([...commands.keys()].sort());
   });
 
-  it.each([...commands])('has help for %s that fits into 80 columns and lists exit codes', (_, command) => {
-    let manual = '';
-    command.configureOutput({ writeOut: (text) => (manual += text) }).outputHelp();
-    expect(manual).toMatch(/^Exit code: /m);
-    expect(manual.split('\n').filter((line) => line.length > 80)).toEqual([]);
-  });
+  it.each([...commands])(
+    'has help for %s that fits into 80 columns and lists exit codes',
+    (_, command) => {
+      let manual = '';
+      command.configureOutput({ writeOut: (text) => (manual += text) }).outputHelp();
+      expect(manual).toMatch(/^Exit code: /m);
+      expect(manual.split('\n').filter((line) => line.length > 80)).toEqual([]);
+    },
+  );
 
   it('has every option that the docs and help texts mention', () => {
     const manuals = globSync('src/{admin,cli,cli-runtime,dashboard,sidecar,supervisor}/**/*.ts');

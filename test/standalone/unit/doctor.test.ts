@@ -201,7 +201,7 @@ describe('the Lease check', () => {
     const blocked = (silentFor: number) =>
       check(session('web-1-0a', silentFor), unreadable).find(({ level }) => level === 'bad');
     expect(blocked(1)).toMatchObject({
-      message: having('web-1 probably holds it, and lives'),
+      message: having('web-1 probably holds it, and is alive'),
       remedy: 'end web-1; when it has ended: leasehold release x --force --attempt 0a-1 -n billing',
     });
     expect(blocked(60)?.remedy).toMatch(/^find out who wrote it/);
@@ -260,7 +260,7 @@ describe('the check for stuck objects', () => {
     const snapshot = look(...SESSIONS, waited(100, 90));
     expect(blockers(snapshot)).toMatchObject([{ lease: 'a-1' }]);
     expect(checkStuck('billing', snapshot, false, new Set(['a-1']))).toMatchObject([
-      { message: having('has ended: its container was started again') },
+      { message: having('has ended: its container was restarted') },
     ]);
   });
 
@@ -294,7 +294,7 @@ describe('the check for stuck objects', () => {
       for (const last of [done, undefined]) {
         expect(stuck(job(300, last))).toMatchObject(WELL);
         expect(stuck(job(700, last))).toMatchObject([
-          { message: having('and no process begins it'), data: { schedule: 'report' } },
+          { message: having('and no process starts it'), data: { schedule: 'report' } },
         ]);
       }
       expect(stuck(job(700, done))).toMatchObject([{ data: { seconds: 613 } }]);
@@ -317,9 +317,9 @@ describe('the check for stuck objects', () => {
       expect(stuck(job(300, { outcome: 'failed', message: 'no paper' }))).toMatchObject([
         {
           message:
-            'the last run of job report ended with outcome failed (no paper), and is not tried again',
+            'the last run of job report ended with outcome failed (no paper), and is not retried',
           remedy:
-            'find the reason: leasehold describe report -n billing; when it is mended, run the job: leasehold trigger report -n billing',
+            'find the reason: leasehold describe report -n billing; when it is fixed, run the job: leasehold trigger report -n billing',
         },
       ]);
     });
@@ -397,10 +397,10 @@ describe('the lock server check', () => {
     expect(recoveryOf('orders', [calm, calm], AT)).toBeUndefined();
     expect(recoveryOf('orders', [calm, began(9), began(10)], AT)).toMatchObject({
       level: 'warning',
-      message: expect.stringMatching(/^2 of 16 parts .* for 10s so far/) as string,
+      message: expect.stringMatching(/^2 of 16 partitions .* for 10s so far/) as string,
       remedy: expect.stringMatching(/^nothing: /) as string,
     });
-    expect(recoveryOf('orders', [began(300)], AT)?.remedy).toMatch(/^look at the logs/);
+    expect(recoveryOf('orders', [began(300)], AT)?.remedy).toMatch(/^check the logs/);
   });
 });
 

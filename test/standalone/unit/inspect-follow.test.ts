@@ -95,15 +95,19 @@ describe('following Leases', () => {
 
   const error = { type: 'ERROR', object: { code: 500 } };
   it.each([
-    ['an event of 410', 'which is no interruption', { lines: [expired] }],
-    ['an answer of 410', 'which is no interruption', refused(410, 'Expired', 'no')],
-    ['a watch that did not end in its time', 'and says so', { lines: [], end: 'silence' }],
-    ['an event that cannot be read', 'and says so', { lines: [{ type: 'ODD' }] }],
-    ['an error of the server', 'and says so', { lines: [error] }],
+    ['a 410 watch event', 'without reporting an interruption', { lines: [expired] }],
+    ['a 410 response', 'without reporting an interruption', refused(410, 'Expired', 'no')],
+    [
+      'a watch that outlasts its timeout',
+      'and reports an interruption',
+      { lines: [], end: 'silence' },
+    ],
+    ['a malformed event', 'and reports an interruption', { lines: [{ type: 'ODD' }] }],
+    ['a server error', 'and reports an interruption', { lines: [error] }],
   ] as [string, string, Step][])('relists after %s, %s', async (_, says, step) => {
     const { requests, told } = await follow(list(5, 'a'), step, list(9, 'b'), { lines: [] });
     expect(requests.slice(0, 4)).toEqual(['list', 'watch 5', 'list', 'watch 9']);
-    const interruptions = says === 'and says so' ? ['interrupted'] : [];
+    const interruptions = says === 'and reports an interruption' ? ['interrupted'] : [];
     expect(told).toEqual(['listed a', ...interruptions, 'listed b']);
   });
 
@@ -127,7 +131,7 @@ describe('following Leases', () => {
   });
 
   it.each([
-    ['the first list', [unknown('ECONNREFUSED')], 'API_UNREACHABLE'],
+    ['an error of the first list', [unknown('ECONNREFUSED')], 'API_UNREACHABLE'],
     ['a list that is not permitted', [forbidden], 'FORBIDDEN'],
     ['a watch that is not permitted', [list(5), forbidden], 'FORBIDDEN'],
   ] as [string, Step[], string][])('fails on %s', async (_, steps, code) => {
@@ -138,10 +142,13 @@ describe('following Leases', () => {
   it.each([
     ['an empty object', {}],
     ['no items', { metadata }],
-    ['items that are no list', { metadata, items: 'x' }],
+    ['items that are not an array', { metadata, items: 'x' }],
     ['an item that is null', { metadata, items: [null] }],
     ['no version', { metadata: {}, items: [] }],
-    ['a page that points to itself', { metadata: { ...metadata, continue: 'x' }, items: [] }],
+    [
+      'a continue token that never changes',
+      { metadata: { ...metadata, continue: 'x' }, items: [] },
+    ],
   ])('rejects a list response with %s', async (_, body) => {
     const answers = Array<Step>(20).fill(done(body as never, 0));
     await expect(follow(...answers)).rejects.toMatchObject({ name: 'LeaseholdError' });

@@ -87,11 +87,11 @@ describe('a lock, semaphore or group', () => {
   it('is described with advice if a live holder keeps waiters waiting', () => {
     expect(adviceOn(lock('config', [reader('a', 8), reader('b', 90)], [['c', 10]]))).toEqual([
       '  train-9pl2c holds it. If it should have released it by now:',
-      '  Ask it. It decides itself, so nothing can go wrong:',
+      '  Request a release. This is safe, because the holder decides:',
       '  leasehold release config -n ns --ask',
       '  Or replace its process. All its locks are free when it has ended:',
       '  end it on train-9pl2c.',
-      '  Or take this lock from it. If it lives, two processes work until it notices:',
+      '  Or take this lock from it. If it is alive, two hold it until it notices:',
       '  leasehold release config -n ns --force',
     ]);
     const soon = lock('config', [reader('b', 90)], [['c', 9]]);
@@ -114,7 +114,7 @@ describe('a lock, semaphore or group', () => {
 
   it('is described with advice if the container of the holder has restarted', () => {
     expect(adviceOn(disk, SESSIONS, [PODS.a])).toEqual([
-      '  train-x2kq4 has taken it before its container was started again, so that process has ended. To free all its locks:',
+      '  train-x2kq4 acquired it before its container was restarted, so that process has ended. To free all its locks:',
       '  leasehold revoke train-x2kq4-1f9a3c21 --now -n ns',
     ]);
   });

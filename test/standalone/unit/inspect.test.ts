@@ -138,7 +138,7 @@ describe('the view of a lock', () => {
     expect(lost.probableHolders).toMatchObject([
       { attempt: 'aa-1', session: 's-aa', sessionState: 'live' },
     ]);
-    expect(advice(lost)[0]).toMatch(/lives, and probably holds it. End it first/);
+    expect(advice(lost)[0]).toMatch(/is alive, and probably holds it. Stop it first/);
     const queue = lockView(lock('lock', { ...held, 'queue/bb-1': '?' }), session('s-aa'));
     expect(queue).toMatchObject({ state: 'held', unreadableQueue: ['bb-1'] });
   });
