@@ -11,7 +11,10 @@ import { withLocks, type HeldLock, type ReleaseFlags } from './with-locks.ts';
 const PATIENCE_MS = 5_000;
 const LOOK_EVERY_MS = 250;
 
-/** `leasehold release`: asks the holders, which decide themselves, or takes the lock from one of them. */
+/**
+ * `leasehold release`: requests a voluntary release from the holders (`--ask`), or takes the lock from one holder
+ * (`--force`).
+ */
 export function release(name: string, flags: ReleaseFlags): Promise<number> {
   checkReason(flags.reason ?? '');
   const command = { name: 'release', lock: name, options: [flags.ask ? '--ask' : '--force'] };
@@ -38,7 +41,7 @@ async function ask(
     run.complain(
       unreadable === undefined
         ? `nobody holds lock ${lock.title}${by} in namespace ${run.namespace}`
-        : `nobody can be asked for lock ${name}: the annotation of its holder ${unreadable} cannot be read`,
+        : `cannot request the release of lock ${name}: the annotation of its holder ${unreadable} cannot be read`,
     );
     return notHeld(lock);
   }
@@ -48,7 +51,7 @@ async function ask(
     ['reason', given === '' ? 'none' : given],
   ]);
   run.paragraph(
-    `${lock.hearing} It decides itself whether to release the lock. Programs that do not use 'releaseRequested' ignore the request.`,
+    `${lock.hearing} Releasing the lock is up to the holder. Programs that do not use 'releaseRequested' ignore the request.`,
   );
   const nothing = { result: 'gone', asked: [], kept: [] };
   run.about('ReleaseRequest', { lock: name, server, reason: given, ...nothing });
@@ -77,7 +80,7 @@ async function ask(
   return 0;
 }
 
-/** Waits for some seconds until those who were asked have released the lock. Returns those that still hold it. */
+/** Waits a few seconds for the `asked` attempts to release the lock. Returns the attempts that still hold it. */
 async function keptBy(
   { workshop: { clock } }: RepairRun,
   lock: HeldLock,
@@ -103,7 +106,7 @@ async function take(
     const several = record ? idsOf(record) : [];
     if (flags.attempt === undefined && several.length > 1) {
       run.complain(
-        `lock ${name} has several holders: choose one by --attempt ${several.join(' | ')}`,
+        `lock ${name} has several holders: choose one with --attempt ${several.join(' | ')}`,
       );
       return EXIT.usage;
     }
@@ -131,7 +134,7 @@ async function take(
   run.about('Release', { lock: name, server, attempt: id, session: sessionResult(session) });
   if (!flags.force) {
     run.complain(
-      'nothing was changed: ask the holder for the lock by --ask; taking it is a steal, which needs --force',
+      'nothing was changed: request a release with --ask; stealing the lock needs --force',
     );
     await run.report({ result: 'declined' });
     return EXIT.declined;
@@ -142,7 +145,7 @@ async function take(
   const { result } = taken;
   if (result !== 'released') return run.unchanged(taken.why, { result });
   const { granted, deleted, confirmed, holderAsked, from } = taken;
-  const doubt = confirmed ? '' : ' (the answer was lost; the record shows it)';
+  const doubt = confirmed ? '' : ' (the response was lost, but the Lease confirms it)';
   const next =
     granted.length > 0
       ? `granted to ${granted.map(partyText).join(', ')}`
@@ -170,14 +173,14 @@ async function take(
   return 0;
 }
 
-/** @returns the exit code */
+/** Returns the exit code for a lock without a matching holder. Prints hints if the lock does not exist at all. */
 async function notHeld(lock: HeldLock): Promise<number> {
   if (lock.record) return EXIT.unchanged;
   await lock.elsewhere();
   return EXIT.noSuchName;
 }
 
-/** The attempts of all holders, including those that cannot be read. */
+/** The attempt ids of all holders, including holders whose entry cannot be parsed. */
 function idsOf({ holders, unreadableHolders }: NonNullable<HeldLock['record']>): string[] {
   return [...holders.map(({ id }) => id), ...unreadableHolders];
 }

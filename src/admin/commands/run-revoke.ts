@@ -19,16 +19,16 @@ export interface RevokeFlags extends RepairFlags {
   readonly now?: true;
 }
 
-/** What the user saw before deciding. */
+/** The state of the session that is shown to the user before the confirmation. */
 interface Shown {
   readonly session: PresentSession;
   readonly name: string;
   readonly uid: string;
-  /** Whether the session was observed for as long as a renewal takes, and has renewed meanwhile. */
+  /** Whether the session was observed for one renewal interval. `renewed` is true if it renewed during that time. */
   readonly isObserved: boolean;
   readonly renewed: boolean;
   readonly isAlive: boolean;
-  /** Names of locks. */
+  /** The names of the locks that the session holds. */
   readonly holds: readonly string[];
   readonly waitsFor: readonly string[];
 }
@@ -50,7 +50,7 @@ export function runRevoke(name: string, flags: RevokeFlags): Promise<number> {
   });
 }
 
-/** Gives the session time to renew, and finds the locks that name it. */
+/** Optionally waits to see whether the session renews, then finds the locks that it holds or waits for. */
 async function look(
   run: RepairRun,
   first: PresentSession,
@@ -101,13 +101,13 @@ async function decide(run: RepairRun, shown: Shown): Promise<number> {
     const why =
       revoked.kind === 'gone'
         ? 'ended by itself meanwhile'
-        : 'was silent and renews again, so its process lives; run this again to revoke it anyway';
+        : 'has resumed renewing, so its process is alive; run this again to revoke it anyway';
     return run.unchanged(`session ${name} ${why}`, { result: revoked.kind });
   }
   if (revoked.kind === 'revoked') run.line(`Session ${name} was revoked.`);
   const settled = await settleLocks(run.workshop, run.list, { name, uid });
   for (const lock of settled) run.line(`  ${nameOf(lock.lease)}: ${settledText(name, lock)}`);
-  // Waiters notice a blank session at once, and locks that they have settled are not in our list.
+  // Waiters notice a revoked session immediately. Locks that they have already settled are missing from `settled`.
   const ours = new Set(settled.map(({ lease }) => nameOf(lease)));
   for (const lock of holds) if (!ours.has(lock)) run.line(`  ${lock}: passed on by a waiter`);
   const failed = settled.filter(({ error }) => error !== undefined);
@@ -160,14 +160,14 @@ function warning({ session, isAlive, isObserved }: Shown): string {
   }
   if (isAlive) {
     const lives = isObserved
-      ? 'its process lives. It'
-      : `its process renewed ${seconds(session.renewedAgo ?? 0)} ago, and may live. Then it`;
-    return `WARNING: ${lives} loses all of its locks at its next renewal, within ${seconds(session.ttl / 3)}, and until then continues beside the next holders: only the fencing token protects what they write to. If you can, end the process instead: then it releases its locks.`;
+      ? 'its process is alive. It'
+      : `its process renewed ${seconds(session.renewedAgo ?? 0)} ago, and may be alive. If so, it`;
+    return `WARNING: ${lives} loses all of its locks at its next renewal, within ${seconds(session.ttl / 3)}, and until then runs concurrently with the next holders: only the fencing token protects the data that they write. If you can, stop the process instead: then it releases its locks.`;
   }
   const left = mayHoldFor(session);
   return left === 0
-    ? 'Its process is dead, paused or cut off, and has lost its locks by its own clock. They become free at once, or after their lock-delay.'
-    : `It does not renew. If its process is paused or cut off and not dead, it may rely on its locks for another ${seconds(left)}. Until then only the fencing token protects what they write to.`;
+    ? 'Its process is dead, paused or partitioned, and its locks have expired by its own clock. They become free at once, or after their lock-delay.'
+    : `It does not renew. If its process is paused or partitioned rather than dead, it may rely on its locks for another ${seconds(left)}. Until then only the fencing token protects the data that it and the next holders write.`;
 }
 
 function settledText(name: string, { held, holders, deleted, error }: SettledLock): string {
@@ -182,7 +182,7 @@ function settledText(name: string, { held, holders, deleted, error }: SettledLoc
     : 'left as it is: a newer version of leasehold wrote the entry';
 }
 
-/** Deletes a session that has been blank for a TTL, as nobody needs it any more. */
+/** Deletes a session that was revoked more than a TTL ago, because no process needs its Lease any more. */
 async function buryIfOld(run: RepairRun, shown: PresentSession, lease: Lease): Promise<boolean> {
   const isOld = shown.state === 'blank' && (shown.renewedAgo ?? 0) > shown.ttl;
   const deleted = isOld && (await bury(run.workshop, lease));

@@ -5,7 +5,7 @@ import type { Finding } from './finding.ts';
 
 const GROUP = '/apis/admissionregistration.k8s.io/v1';
 const LABEL = 'leasehold.dev/guard';
-/** The objects of `deploy/guard` that refuse requests in a namespace with the label. */
+/** The objects of `deploy/guard` that enforce the guard in a labelled namespace. */
 const PARTS = [
   'validatingadmissionpolicies/leasehold-guard',
   'validatingadmissionpolicies/leasehold-guard-locks',
@@ -14,13 +14,13 @@ const PARTS = [
   'validatingadmissionpolicybindings/leasehold-guard-locks',
   'validatingadmissionpolicybindings/leasehold-guard-settle',
 ];
-/** What `deploy/guard-1.36` adds. Its binding selects by a label that only these set. */
+/** The objects that `deploy/guard-1.36` adds. Its binding selects Leases by a label that only these objects set. */
 const MARKING = [
   'mutatingadmissionpolicies/leasehold-guard-mark',
   'mutatingadmissionpolicybindings/leasehold-guard-mark',
 ];
 const MARK = 'leasehold.dev/settles';
-/** Namespaces of the control plane, which the guard leaves out. */
+/** Control plane namespaces, which the guard excludes. */
 const NEVER_GUARDED = ['kube-system', 'kube-node-lease', 'kube-public'];
 
 function installRemedy(): string {
@@ -28,9 +28,9 @@ function installRemedy(): string {
 }
 
 export interface GuardSeen {
-  /** Undefined if the policies cannot be read. */
+  /** The guard's objects that are not installed. Undefined if the policies cannot be read. */
   readonly missing: readonly string[] | undefined;
-  /** The value of the namespace's label, '' without one; undefined if it cannot be read. */
+  /** The value of the namespace's guard label: '' if it is not set, undefined if the namespace cannot be read. */
   readonly label: string | undefined;
 }
 
@@ -87,7 +87,7 @@ export function judgeGuard({ missing, label }: GuardSeen, namespace: string): Fi
           ] as const)
         : ([
             'info',
-            'the guard: not installed. It is optional: with it the API server itself refuses to steal locks',
+            'the guard: not installed. It is optional: with it the API server itself rejects writes that steal locks',
           ] as const);
     return { ...base, level, message, remedy: installRemedy() };
   }
@@ -104,12 +104,12 @@ export function judgeGuard({ missing, label }: GuardSeen, namespace: string): Fi
   }
   if (label === 'warn') {
     const message = `the guard only warns in namespace ${namespace}, and refuses nothing`;
-    const remedy = `if nobody is warned any more: ${cmd`kubectl label --overwrite namespace ${namespace} ${LABEL}=enforced`}`;
+    const remedy = `once it causes no more warnings: ${cmd`kubectl label --overwrite namespace ${namespace} ${LABEL}=enforced`}`;
     return { ...base, level: 'info', message, remedy };
   }
   if (enforced === false) {
     const message = `the guard: installed, but does not guard namespace ${namespace}, only single Leases that have its label`;
-    const remedy = `see first whom it would refuse, as programs with client-go cannot lead there: ${cmd`kubectl label namespace ${namespace} ${LABEL}=warn`}`;
+    const remedy = `first check which clients it would reject, because programs with client-go cannot lead there: ${cmd`kubectl label namespace ${namespace} ${LABEL}=warn`}`;
     return { ...base, level: 'info', message, remedy };
   }
   const message = `the guard: installed; whether it guards namespace ${namespace} cannot be seen from here`;

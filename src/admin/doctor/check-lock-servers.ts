@@ -13,12 +13,17 @@ import { serverTroubles } from '../output/server-problems.ts';
 import { durationText, listed } from '../../cli-runtime/output/text.ts';
 import type { Finding, Trouble } from './finding.ts';
 
-/** A recovery ends within seconds, unless the servers have a long ttl. */
+/**
+ * A recovery that takes longer than this is suspicious: it normally ends within seconds, unless the servers have a long
+ * TTL.
+ */
 const LONG_MS = 60_000;
-/** The part of a limit from which somebody should know. */
+/** The doctor warns when usage reaches this fraction of a limit. */
 const NEAR = 0.8;
 
-/** Checks the lock servers of a namespace: by their Leases, and as an application that connects to them. */
+/**
+ * Checks the lock servers of a namespace, first from their Leases and then by connecting to them like an application.
+ */
 export async function checkLockServers(
   flags: ClusterFlags,
   namespace: string,
@@ -38,18 +43,18 @@ export async function checkLockServers(
     findings.push({
       check: 'lock-server',
       level: 'info',
-      message: `the lock servers were not asked: ${error.message}`,
+      message: `the lock servers were not queried: ${error.message}`,
     });
   }
   return [...findings, ...running.flatMap((view) => alone(view, namespace) ?? [])];
 }
 
-/** What the Leases of a lock server tell, without asking it. */
+/** Checks a lock server from its Leases alone, without connecting to it. */
 export function checkServerLeases(view: LockServerView, namespace: string): Finding | undefined {
   return byLeases(view, namespace) ?? alone(view, namespace);
 }
 
-/** Without those that were killed: others remove these, if there are any. */
+/** The servers with a live session. A killed server stays listed until another server removes it. */
 function living({ servers }: LockServerView): LockServerView['servers'] {
   return servers.filter(({ sessionState }) => sessionState === 'live');
 }
@@ -64,19 +69,20 @@ function byLeases(view: LockServerView, namespace: string): Finding | undefined 
       ...about,
       level: 'bad',
       message: `no server of ${name} runs: applications wait for its locks`,
-      remedy: `see why its Pods do not: ${show}; only if it was uninstalled for good: delete the Leases whose names begin with ${view.lease}`,
+      remedy: `see why its Pods do not: ${show}; only if it was uninstalled permanently: delete the Leases whose names begin with ${view.lease}`,
     };
   }
   if (partsWithoutServer.length === 0) return undefined;
   return {
     ...about,
     level: 'warning',
-    message: `${String(partsWithoutServer.length)} of ${String(view.parts)} parts of the locks of ${name} have no server: applications wait for these`,
-    remedy: 'if a server has just ended, others take over within seconds; else look at their logs',
+    message: `${String(partsWithoutServer.length)} of ${String(view.parts)} partitions of ${name} have no server: applications wait for their locks`,
+    remedy:
+      'if a server has just ended, others take over within seconds; otherwise check their logs',
   };
 }
 
-/** A warning for later, so it comes last. */
+/** Warns if only one server runs. This is a risk rather than a current failure, so it is reported last. */
 function alone(view: LockServerView, namespace: string): Finding | undefined {
   const { name } = view;
   const [server, ...others] = living(view);
@@ -109,7 +115,7 @@ async function byAnswers(
       ...about,
       level: 'warning',
       message: `${counted(unreachable.length, 'server')} of ${name} cannot be reached from here (${listed(serverTroubles(unreachable), 3)})`,
-      remedy: `nothing if only people outside of the cluster cannot. If applications report it, too, read the log of that server${log}; then see docs/lock-server.md#networks-and-service-meshes`,
+      remedy: `nothing if it is unreachable only from outside the cluster. If applications report it too, read the log of that server${log}; then see docs/lock-server.md#networks-and-service-meshes`,
     };
   }
   const told = await Promise.all(
@@ -122,8 +128,8 @@ async function byAnswers(
     return {
       ...about,
       level: 'warning',
-      message: `nobody answers for ${String(silent)} of ${String(PARTITIONS)} parts of the locks of ${name}: applications wait for these`,
-      remedy: `nothing if a server has started or ended a moment ago; else look at their logs: ${serverPods(name, namespace).show}`,
+      message: `no server responds for ${String(silent)} of ${String(PARTITIONS)} partitions of ${name}: applications wait for their locks`,
+      remedy: `nothing if a server has started or ended a moment ago; otherwise check their logs: ${serverPods(name, namespace).show}`,
     };
   }
   const troubles = told.flatMap(troublesOf);
@@ -133,14 +139,17 @@ async function byAnswers(
       level: 'warning',
       message: `the servers of ${name}: ${listed([...new Set(troubles)], 3)}`,
       remedy:
-        'beyond a limit it refuses applications: let them hold fewer locks, or divide these among several lock servers',
+        'a server rejects requests beyond its limits: hold fewer locks, or spread them over several lock servers',
     };
   }
   const all = `${counted(servers.length, 'server')} of ${name} can be reached, with room for more locks`;
   return { ...about, level: 'good', message: all };
 }
 
-/** A server that has taken over from one that crashed grants nothing until all old clients have told what they hold. */
+/**
+ * Reports partitions in recovery. After taking over from a crashed server, a server grants nothing until all previous
+ * clients have reported their locks.
+ */
 export function recoveryOf(
   name: string,
   states: readonly ToldState[],
@@ -152,23 +161,23 @@ export function recoveryOf(
   const lasted = Math.max(0, at - since);
   return {
     level: 'warning',
-    message: `${String(recovering.length)} of ${String(PARTITIONS)} parts of the locks of ${name} recover from the crash of a server, for ${durationText(lasted / 1_000)} so far: nobody gets these locks meanwhile`,
+    message: `${String(recovering.length)} of ${String(PARTITIONS)} partitions of ${name} are recovering from a server crash, for ${durationText(lasted / 1_000)} so far: their locks are not granted meanwhile`,
     remedy:
       lasted > LONG_MS
-        ? 'look at the logs of the servers: a recovery takes 15s, or 3 times their --ttl'
+        ? 'check the logs of the servers: a recovery takes 15s, or 3 times their --ttl'
         : 'nothing: it takes 15s, or 3 times the --ttl of the servers',
   };
 }
 
-/** What somebody should know before applications are refused. */
+/** Describes the limits that are almost reached, so that the user can act before the server rejects applications. */
 export function troublesOf(state: ToldState): string[] {
   const { limits, connections, ofBusiestClient, longestQueue, entries } = state;
   const near = (is: number, limit: number, what: string): string[] =>
     is < NEAR * limit ? [] : [`${String(is)} ${what}, of ${String(limit)} at most`];
   return [
     ...near(connections, limits.connections, 'connections to one server'),
-    ...near(ofBusiestClient, limits.ofClient, 'locks of one client in a part'),
+    ...near(ofBusiestClient, limits.ofClient, 'locks of one client in a partition'),
     ...near(longestQueue, limits.ofLock, 'callers wait for one lock'),
-    ...near(entries, limits.ofPartition, 'holders and waiters in a part'),
+    ...near(entries, limits.ofPartition, 'holders and waiters in a partition'),
   ];
 }

@@ -4,16 +4,16 @@ import type { Surroundings } from './description.ts';
 import { serverPods } from './server-pods.ts';
 import { durationText, printable } from '../../cli-runtime/output/text.ts';
 
-/** Nobody needs advice about a wait that is shorter. */
+/** No advice is given about waits that are shorter than this. */
 const SHORT_WAIT_SECONDS = 10;
 
-/** What is known besides the Leases. */
+/** Additional information that is not stored in the Leases. */
 type Known = Partial<Pick<Surroundings, 'restarted' | 'deadlock'>>;
 
 /** A sentence, or a command to copy. */
 export type Advice = string | { readonly command: string };
 
-/** What a person on call can do about it. Empty if nothing has to be done. */
+/** The steps that an on-call engineer can take for this object. Empty if no action is needed. */
 export function advice(view: View, { restarted, deadlock }: Known = {}): Advice[] {
   switch (view.kind) {
     case 'Lock':
@@ -22,7 +22,7 @@ export function advice(view: View, { restarted, deadlock }: Known = {}): Advice[
     case 'Session':
       return view.state === 'overdue' && view.holds.length > 0
         ? [
-            'If its process is gone, free its locks now instead of when somebody wants them:',
+            'If its process is gone, free its locks now instead of when the next waiter arrives:',
             revocation(view.lease, view.namespace),
           ]
         : [];
@@ -86,9 +86,9 @@ function lockAdvice(view: LockView): Advice[] {
     }
     const process = printable(holder.process ?? holder.session);
     return [
-      `${process} lives, and probably holds it. End it first, or two could hold the lock:`,
+      `${process} is alive, and probably holds it. Stop it first, or the lock could have two holders:`,
       ending(holder, namespace),
-      'When it has ended, remove the annotation. Nobody gets the lock before:',
+      'When it has ended, remove the annotation. The lock is blocked until then:',
       { command },
     ];
   }
@@ -111,11 +111,11 @@ function lockAdvice(view: LockView): Advice[] {
     case 'blank':
       return [
         holder.lockDelaySeconds === 0
-          ? 'Nothing: the next process that looks passes it on.'
+          ? 'Nothing: the next process that reads the lock hands it over.'
           : `Nothing: a waiter passes it on ${durationText(holder.lockDelaySeconds)} after it has noticed that.`,
       ];
     case 'void':
-      return ['Nothing: the next process that looks passes it on.'];
+      return ['Nothing: the next process that reads the lock hands it over.'];
     case 'missing':
       return [
         `A waiter passes it on ${durationText(holder.ttlSeconds)} after it has found the session missing. To do it now, if the process is gone:`,
@@ -126,7 +126,7 @@ function lockAdvice(view: LockView): Advice[] {
   }
 }
 
-/** The process of a holder has ended, and its ttl may be long. */
+/** Advice for a holder whose container has restarted. Its process has exited, but its TTL may take long to expire. */
 function endedAdvice(
   { holders, namespace }: LockView,
   restarted: ReadonlySet<string>,
@@ -134,12 +134,12 @@ function endedAdvice(
   const ended = holders.find(({ session }) => restarted.has(session));
   if (!ended) return undefined;
   return [
-    `${printable(ended.process ?? ended.session)} has taken it before its container was started again, so that process has ended. To free all its locks:`,
+    `${printable(ended.process ?? ended.session)} acquired it before its container was restarted, so that process has ended. To free all its locks:`,
     revocation(ended.session, namespace, true),
   ];
 }
 
-/** Nobody holds it, and the first waiter should have taken it. */
+/** Advice for a lock without a holder, which the first waiter should have taken. */
 function idleAdvice({ queue, permits, namespace }: LockView): Advice[] {
   const [first] = queue;
   if (!first && permits === null) {
@@ -155,11 +155,11 @@ function idleAdvice({ queue, permits, namespace }: LockView): Advice[] {
   ];
 }
 
-/** A lock server removes the dead by itself. */
+/** A lock server removes dead holders automatically, so only a live holder needs advice. */
 function servedAdvice(view: LockView): Advice[] {
   return view.state === 'held' || view.state === 'free'
     ? patienceAdvice(view)
-    : ['Nothing: the server frees it when it has not heard of that process for some seconds.'];
+    : ['Nothing: the server frees it after a few seconds without a heartbeat from that process.'];
 }
 
 /** The holder that determines the state of the lock. */
@@ -169,7 +169,7 @@ function worst({ holders, state }: LockView): HolderView | undefined {
   );
 }
 
-/** The first waiter may want more permits than the semaphore has. */
+/** Advice for a semaphore whose first waiter requests more permits than the limit. */
 function limitAdvice({ permits, queue, lease, namespace }: LockView): Advice[] | undefined {
   const [next] = queue;
   const wanted = next?.permits ?? 0;
@@ -182,7 +182,7 @@ function limitAdvice({ permits, queue, lease, namespace }: LockView): Advice[] |
   ];
 }
 
-/** What to do if a holder lives, but keeps others waiting. */
+/** Advice for a live holder that keeps waiters waiting. */
 function patienceAdvice(view: LockView): Advice[] {
   const { holders, queue, namespace } = view;
   const [slowest] = holders.toSorted((a, b) => (b.heldSeconds ?? 0) - (a.heldSeconds ?? 0));
@@ -200,12 +200,12 @@ function patienceAdvice(view: LockView): Advice[] {
   return [
     `${printable(process ?? session)} holds it. If it should have released it by now:`,
     releaseRequested === null
-      ? 'Ask it. It decides itself, so nothing can go wrong:'
-      : 'It was asked to release it, and decides itself. To ask again:',
+      ? 'Request a release. This is safe, because the holder decides:'
+      : 'A release was already requested, and is up to the holder. To request it again:',
     { command: cmd`leasehold release ${lock} --ask` },
     'Or replace its process. All its locks are free when it has ended:',
     ending(slowest, namespace),
-    'Or take this lock from it. If it lives, two processes work until it notices:',
+    'Or take this lock from it. If it is alive, two hold it until it notices:',
     { command: cmd`leasehold release ${lock} --force` },
   ];
 }
@@ -219,12 +219,12 @@ function ending(
     : { command: cmd`kubectl delete pod ${pod} -n ${namespace}` };
 }
 
-/** The lock on a command line. */
+/** The command-line arguments that select this lock. */
 function words({ name, lease, server }: LockView): string[] {
   return server === undefined ? [lease] : [name, '--server', server];
 }
 
-/** @param isSilent - whether it is known already that it does not renew */
+/** @param isSilent - whether the session is already known to have stopped renewing */
 function revocation(session: string, namespace: string, isSilent = false): Advice {
   const now = isSilent ? ['--now'] : [];
   return { command: cmd`leasehold revoke ${session} ${now} -n ${namespace}` };

@@ -28,7 +28,8 @@ const noteColumn: Column<EntryView> = {
 };
 
 /**
- * The waiters of a lock. Notes are sentences: in a terminal they stand below the waiter, otherwise in a column.
+ * Formats the waiters of a lock as a table. Notes are long, so they go below the waiter in a terminal, and into a
+ * column otherwise.
  *
  * @param width - columns of the terminal; unlimited if undefined
  */
@@ -59,11 +60,11 @@ function waiterNotes(waiter: EntryView): string[] {
   return [...(metadata === undefined ? [] : [metadata]), ...notesOf(waiter)];
 }
 
-/** Unusual facts about an entry. */
+/** Notes about unusual states of an entry: abandoned, challenged, or written by a newer version. */
 export function notesOf(entry: EntryView): string[] {
   return [
-    entry.void ? 'void: its owner disowns it' : '',
-    entry.challenged ? 'challenged: a waiter asks whether its owner knows it' : '',
+    entry.void ? 'void: its process has abandoned it' : '',
+    entry.challenged ? 'challenged: a waiter asks its process to confirm it' : '',
     entry.formatVersion > 1
       ? `written by a newer leasehold (format ${String(entry.formatVersion)}), so this one never changes it`
       : '',

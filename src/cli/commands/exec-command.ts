@@ -27,7 +27,10 @@ interface ExecFlags extends ConnectionFlags {
   readonly ttl: string;
 }
 
-/** How long to wait for `close` after the lock was lost. Nobody waits for anything that it releases. */
+/**
+ * How long to wait for `close` after the lock was lost. It can be short, because `close` releases nothing that other
+ * processes wait for.
+ */
 const CLOSE_AFTER_LOSS_MS = 2_000;
 
 const MANUAL = `
@@ -37,7 +40,7 @@ came. A name can be any text of up to 1,024 characters.
 
 The command gets LEASEHOLD_LOCK and LEASEHOLD_FENCE in its environment. The
 fence is a number that grows with every holder: systems that the command writes
-to should refuse lower ones. Signals are forwarded to its process group.
+to should reject lower ones. Signals are forwarded to its process group.
 
 When the lock is lost
   because it could not be renewed for four fifths of the ttl, or because
@@ -53,9 +56,9 @@ When the command ends
   continues without the lock.
 
 In a terminal
-  the command gets the terminal, including Ctrl-C and Ctrl-Z, if stdin and
-  stdout are one and /bin/sh supports job control. A suspended leasehold does
-  not renew, so the command is killed after the ttl.
+  the command controls the terminal, including Ctrl-C and Ctrl-Z, if stdin and
+  stdout are a terminal and /bin/sh supports job control. A suspended leasehold
+  does not renew, so the command is killed after the TTL.
 
 Examples
   leasehold exec migrations -- npm run migrate
@@ -91,7 +94,7 @@ export function addExecCommand(program: Command): void {
     )
     .option(
       '--lock-delay <duration>',
-      'how much longer it stays taken, for requests still on their way: 1s to 3600s',
+      'extra time that it stays taken, for requests still in flight: 1s to 3600s',
     )
     .option('--metadata <key=value>', "shown by 'leasehold describe'; may be repeated", withPair);
   addConnectionOptions(command)
@@ -144,14 +147,14 @@ async function execute(
   }
 }
 
-/** Says what runs, without its arguments, which may contain secrets. */
+/** Adds the name of the program to the metadata. Its arguments are omitted, because they may contain secrets. */
 function withProgram([program = '']: readonly string[], given: Metadata = {}): Metadata {
   const metadata = { ...given, command: given.command ?? basename(program) };
   try {
     formatMetadata(metadata);
     return metadata;
   } catch {
-    // It would be too long.
+    // With the program name, the metadata would exceed its size limit.
     return given;
   }
 }
@@ -181,7 +184,7 @@ async function runHolding(
   });
   const code = await guard.run(command, variables, held, signals);
   if (code === undefined) {
-    // The session ends with the process. Do not wait for a server that does not answer.
+    // The session ends with the process anyway, so do not wait for an unresponsive API server.
     setTimeout(() => process.exit(EXIT.lost), CLOSE_AFTER_LOSS_MS).unref();
     return EXIT.lost;
   }

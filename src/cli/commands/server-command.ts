@@ -34,15 +34,16 @@ second. They connect by the name of the server:
 
   await leasehold.server('orders').lock('order-17').run(work);
 
-Run two or more servers with the same name in one namespace. Each one owns a
-part of the locks. If a server ends, the others take over, and no application
-loses a lock. One that crashes starts again by itself. There are no certificates
-to install: a server makes its own, and publishes its fingerprint in a Lease.
-Whoever may use Leases of the namespace may use the server.
+Run two or more servers with the same name in one namespace. Each one owns some
+partitions of the locks. If a server stops, the others take over, and no
+application loses a lock. A crashed server restarts automatically. There are no
+certificates to install: a server generates its own, and publishes the
+fingerprint in a Lease. Any client that may use the Leases of the namespace may
+use the server.
 
 Runs until INT or TERM. Then it hands its locks over to the other servers.
-Outside of a Pod it ends, too, if there are servers in Pods that it cannot
-reach: applications there could not reach it. --advertise says that they can.
+Outside of a Pod it also exits if it cannot reach the servers in Pods, because
+applications there could not reach it either. --advertise disables that check.
 
 Examples
   leasehold server orders
@@ -66,9 +67,13 @@ export function addServerCommand(program: Command): void {
     .option('--port <number>', 'port for applications; 0 for any free port', '7118')
     .option(
       '--advertise <address>',
-      'address for applications, with a port if theirs is another (default: POD_IP, or the address of this machine)',
+      'address that applications connect to, with a port if it differs from --port (default: POD_IP, or the address of this machine)',
     )
-    .option('--ttl <duration>', 'how long others wait for a silent server: whole seconds', '5s')
+    .option(
+      '--ttl <duration>',
+      'how long others wait for a server that stops renewing: whole seconds',
+      '5s',
+    )
     .option(
       '--http-port <number>',
       'port of /metrics, /healthz and /readyz; 0 for any free port',
@@ -91,13 +96,16 @@ export function addServerCommand(program: Command): void {
     });
 }
 
-/** A supervised server ends in order if its supervisor is gone, and leaves it to the supervisor to count signals. */
+/**
+ * A supervised server shuts down gracefully if its supervisor exits. While the supervisor runs, only the supervisor
+ * acts on a second signal.
+ */
 function handleSignals(isSupervised: boolean): SignalHandling {
   const signals = new SignalHandling((signal) => {
     if (!isSupervised || !process.connected) process.exit(exitCodeOfSignal(signal));
   });
   if (!isSupervised) return signals;
-  // Programs that this one starts are not meant.
+  // Child processes must not inherit this variable.
   Reflect.deleteProperty(process.env, SUPERVISED_SERVER);
   const end = (): void => void process.kill(process.pid, 'SIGTERM');
   if (process.connected) process.once('disconnect', end);
@@ -129,9 +137,9 @@ async function runServer(
   const probes = await serveProbes(metrics, httpPort);
   try {
     if (advertise?.port === probes.port) {
-      // A load balancer may have the same port, and lead to the right one.
+      // Only a warning: the address may be a load balancer that maps this port to the right one.
       say(
-        `--advertise names port ${String(probes.port)}, which has the metrics here: it must lead to --port`,
+        `--advertise names port ${String(probes.port)}, which is the metrics port here: it must be routed to --port`,
       );
     }
     const network = tlsNetwork({ port, advertise, maxSockets: memory.maxSockets });
@@ -165,7 +173,7 @@ async function runServer(
   return 0;
 }
 
-/** Where applications find the server; undefined if nobody has said it. */
+/** The address that the server advertises to applications. Undefined if neither `--advertise` nor `POD_IP` is set. */
 function advertised(flag: string | undefined, podIp = ''): ReturnType<typeof parseAddress> {
   const [text, from] = flag === undefined ? [podIp, 'POD_IP'] : [flag, '--advertise'];
   if (flag === undefined && podIp === '') return undefined;

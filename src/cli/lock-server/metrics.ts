@@ -8,11 +8,11 @@ const TICK_MS = 250;
 const GAUGES: readonly (readonly [name: string, of: keyof HostFigures, help: string])[] = [
   ['connections', 'connections', 'Connections of applications.'],
   ['clients', 'clients', 'Processes that the server knows.'],
-  ['partitions', 'partitions', 'Parts of the locks that this server owns, of 16.'],
+  ['partitions', 'partitions', 'Partitions that this server owns, out of 16.'],
   [
     'recovering',
     'recovering',
-    'Parts that wait for clients of the last owner, and keep back what those may hold.',
+    'Partitions that wait for clients of the previous owner, and withhold the locks that those may hold.',
   ],
   ['locks', 'locks', 'Locks that somebody holds or waits for.'],
   ['entries', 'entries', 'Holders and waiters.'],
@@ -20,19 +20,23 @@ const GAUGES: readonly (readonly [name: string, of: keyof HostFigures, help: str
 
 const COUNTERS: readonly (readonly [name: string, of: keyof HostFigures, help: string])[] = [
   ['grants', 'granted', 'Locks that were granted.'],
-  ['forgotten_clients', 'forgotten', 'Processes that have said goodbye, or were found dead.'],
+  [
+    'forgotten_clients',
+    'forgotten',
+    'Processes that have disconnected gracefully, or were found dead.',
+  ],
   ['refusals', 'refused', 'Requests and connections that a limit has refused.'],
-  ['lost_locks', 'lost', 'Locks of processes that have said nothing for their ttl.'],
+  ['lost_locks', 'lost', 'Locks lost by processes that sent no heartbeat for their TTL.'],
 ];
 
 /** The metrics and the readiness of a lock server. `docs/metrics.md` explains each one. */
 export class ServerMetrics {
   readonly registry = new Registry();
-  /** How many parts it should own; undefined until that is known. */
+  /** The number of partitions assigned to this server. Undefined until the first assignment. */
   #assigned: number | undefined;
   host: Host | undefined;
 
-  /** @param busySeconds - for how long this process has computed since it began */
+  /** @param busySeconds - returns how long the event loop has been busy since the process started */
   constructor(name: string, busySeconds = busyUntilNow) {
     const registers = [this.registry];
     this.registry.setDefaultLabels({ server: name });
@@ -67,7 +71,10 @@ export class ServerMetrics {
     if (event.type === 'shards-assigned') this.#assigned = event.assigned;
   };
 
-  /** Whether it owns its share of the locks and grants them: a rolling update goes on only then. */
+  /**
+   * Ready means that the server owns all its assigned partitions and none is recovering. A rolling update waits for
+   * this.
+   */
   readonly isReady = (): boolean => {
     if (!this.host || this.#assigned === undefined) return false;
     const { partitions, recovering } = this.host.figures;
