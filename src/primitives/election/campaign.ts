@@ -21,28 +21,30 @@ import type { LeaderSighting } from './observe.ts';
 import type { OwnCandidate } from './own-candidate.ts';
 
 /**
- * How often the Lease is read beside the watch. Also keeps the connection open over which the Lease will be taken: a
- * new one costs more than the rest of a change of leaders. So it is read once at first, and more often than idle
- * connections are closed.
+ * How often the Lease is read in addition to the watch. The reads also keep open the connection that will be used to
+ * take the Lease, because opening a new one takes longer than the rest of a failover. For that reason the Lease is read
+ * once at the start, and this interval is shorter than the idle timeout of connections.
  */
 const POLL_MS = 45_000;
-/** How often the Lease is read until the watch has told a first state: after an outage a watch connects late. */
+/** The poll interval until the watch has delivered its first state. After an outage, a watch may be slow to connect. */
 const FIRST_POLL_MS = 1_000;
-/** How long older candidates leave a free Lease to younger ones: enough to take it, on a busy machine too. */
+/**
+ * How long older candidates wait so that younger ones can take a free Lease first. Long enough even on a busy machine.
+ */
 const HEAD_START_MS = 100;
 
-/** The Lease as a candidate has taken it, and when the write was sent. */
+/** The Lease after this candidate has taken it, and the time at which that write was sent. */
 export interface Won {
   readonly lease: Lease;
   readonly sentAt: number;
 }
 
 /**
- * Waits until the Lease can be taken, and takes it. It can be when it is free or missing, and when the leader has not
- * been seen to renew it for the lease duration, measured on this process's clock.
+ * Waits until the Lease can be taken, and takes it. The Lease can be taken when it is free or missing, or when this
+ * process has seen no renewal for the lease duration, measured on its own clock.
  *
- * Each write by which it takes the Lease has another `acquireTime`, by which it recognises a write that the API server has
- * stored although its answer was lost.
+ * Each write that tries to take the Lease has a unique `acquireTime`. This lets the campaign recognize a write that the
+ * API server stored although the response was lost.
  */
 export class Campaign {
   readonly #candidate: OwnCandidate;
@@ -54,7 +56,7 @@ export class Campaign {
   readonly #wakeup = new Wakeup();
   #pollAt: number;
   #hasPolled = false;
-  /** When each write of unknown outcome was sent, by its acquireTime. */
+  /** The send time of each write whose outcome is unknown, keyed by its `acquireTime`. */
   readonly #doubtful = new Map<string, number>();
 
   constructor(
@@ -75,10 +77,10 @@ export class Campaign {
   }
 
   /**
-   * After an abort it may still return a term: a write that was under way has won it. The caller must release it, or
-   * nobody leads until it has expired.
+   * May return a won Lease even after an abort, if a write that was in flight succeeded. The caller must then release
+   * the Lease, or the election has no leader until the Lease expires.
    *
-   * @throws LeaseholdError `ABORTED`, `FOREIGN_LEASE`, or of a refusal
+   * @throws LeaseholdError `ABORTED`, `FOREIGN_LEASE`, or a rejection by the API server
    */
   async run(): Promise<Won> {
     const signal = this.#signal;
@@ -102,7 +104,7 @@ export class Campaign {
     }
   }
 
-  /** Acts on the Lease as it is known now, or waits for news of it. */
+  /** Acts on the last known state of the Lease, or waits for it to change. */
   async #round(): Promise<Won | undefined> {
     const state = this.#view.state();
     const refusal = this.#trouble.ofWatch(this.#view);
@@ -122,7 +124,7 @@ export class Campaign {
     const freeAt = lease ? (isLed ? this.#expiresAt(lease) : this.#leftAloneUntil(lease)) : 0;
     const takeAt = Math.max(this.#candidate.mayLeadFrom, freeAt);
     if (this.#now >= takeAt) return isLed ? this.#takeIfExpired() : this.#take(lease);
-    // There is nothing to write, so that earlier trouble is over. A successful read would not show that.
+    // No write is needed now, so reset the backoff of earlier failed writes. A successful read would not reset it.
     this.#trouble.over();
     if (!this.#hasPolled) this.#pollAt = this.#now;
     const askAt = isLed ? this.#askToResign(lease) : Number.POSITIVE_INFINITY;
@@ -131,7 +133,7 @@ export class Campaign {
     return undefined;
   }
 
-  /** The watch has not told a first state yet. */
+  /** Polls the Lease while the watch has not delivered its first state. */
   async #readFirst(): Promise<void> {
     await this.#sleepUntil(this.#pollAt);
     const read = await this.#pollIfDue(FIRST_POLL_MS);
@@ -139,7 +141,7 @@ export class Campaign {
     this.#pollAt = this.#now + this.#trouble.met(read, 'read');
   }
 
-  /** Asks a leader of lower priority to resign, if it is time. Returns when to come back for that. */
+  /** Requests that a leader of lower priority resign, if that is due. Returns the time of the next check. */
   #askToResign(lease: Lease): number {
     const { preemption, mayLeadFrom } = this.#candidate;
     const askAt = preemption?.dueAt(lease, mayLeadFrom) ?? Number.POSITIVE_INFINITY;
@@ -148,7 +150,7 @@ export class Campaign {
     return Number.POSITIVE_INFINITY;
   }
 
-  /** Reads the Lease before it takes it from a leader that seems dead: perhaps only the watch is silent. */
+  /** Reads the Lease before taking it from a leader that seems dead, because the watch may have missed renewals. */
   async #takeIfExpired(): Promise<Won | undefined> {
     const read = await this.#read();
     if (read.kind === 'done') {
@@ -164,7 +166,7 @@ export class Campaign {
     if (outcome.kind === 'done') return { lease: outcome.body, sentAt };
     if (isConflict(outcome) || (isMissing(outcome) && lease)) {
       const read = await this.#read();
-      // Without a pause, the same write would meet the same conflict.
+      // The read failed too. Back off, or the same write would conflict again.
       if (read.kind !== 'done' && !isMissing(read)) await this.#afterTrouble(read);
       return undefined;
     }
@@ -187,8 +189,8 @@ export class Campaign {
   }
 
   /**
-   * The term that a write of unknown outcome has won, if the Lease shows that. Undefined if its renew deadline has
-   * passed: then the Lease is taken over like that of any other leader.
+   * Returns the won Lease if it shows that a write of unknown outcome succeeded. Returns undefined if the renew
+   * deadline of that write has passed: the Lease is then taken over as if another process were the leader.
    */
   #recognise(lease: Lease | undefined): Won | undefined {
     const { context, settings } = this.#candidate;
@@ -226,7 +228,10 @@ export class Campaign {
     announcer.termBegan({ election: name.lease, identity, acquireTime });
   }
 
-  /** This write was not done. The last one of unknown outcome still may be, so that is announced again. */
+  /**
+   * Handles a write that is known to have failed. The last write of unknown outcome may still succeed, so it is
+   * announced to the supervisor again.
+   */
   #failed(acquireTime: string): void {
     const { announcer, name } = this.#candidate.context;
     const doubtful = [...this.#doubtful.keys()].at(-1);
@@ -252,7 +257,10 @@ export class Campaign {
     return this.#sighting.see(lease, this.#now) + wait;
   }
 
-  /** Never sooner than the own lease duration: an edited Lease must not make a living leader look dead. */
+  /**
+   * When the leader's Lease expires. Waits at least this candidate's own lease duration, so that an edited Lease cannot
+   * make a live leader appear dead.
+   */
   #expiresAt(lease: Lease): number {
     const { leaseSeconds, leaseDuration } = this.#candidate.settings;
     const since = this.#sighting.see(lease, this.#now);
@@ -267,12 +275,15 @@ export class Campaign {
     return this.#read(deadline);
   }
 
-  /** Uses the connection of the writes, which so stays open. */
+  /** Reads over the same connection as the writes, which keeps that connection open. */
   #read(deadline?: number): Promise<LeaseOutcome> {
     return this.#view.read(this.#limits(deadline));
   }
 
-  /** If the connection is dead, a term that was won over it is found in time to lead. */
+  /**
+   * The timeout is half the renew deadline. If the connection dies after a winning write, that leaves time to detect
+   * the win and lead.
+   */
   #limits(deadline = this.#candidate.settings.renewDeadline / 2) {
     return { lane: 'heartbeats', deadline } as const;
   }
@@ -287,9 +298,9 @@ export class Campaign {
 }
 
 /**
- * For how long a candidate leaves a free Lease to others. If the last leader named a successor, the others wait for a
- * retry period. If the last leader left because its process ended, older candidates give younger ones a head start: in a
- * rolling update, the oldest processes are the next to end.
+ * How long a candidate waits before it takes a free Lease. If the last leader named a successor, the other candidates
+ * wait for one retry period. If the last leader left because its process stopped, older candidates give younger ones a
+ * head start, because a rolling update stops the oldest processes next.
  *
  * @param candidate - times in milliseconds
  */

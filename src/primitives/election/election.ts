@@ -25,9 +25,9 @@ import { Term, type Leadership } from './term.ts';
 export class Election {
   readonly name: string;
   readonly #context: ElectionContext & { readonly status: StatusReader };
-  /** All work of the client, which its `close` waits for. */
+  /** Tracks all running work of the client, so that the client's `close` can wait for it. */
   readonly #works: Works;
-  /** The work of `run`, for those who end its term. */
+  /** Tracks the work of `run`, so that `resign` and `transfer` can wait for it. */
   readonly #led = new Works();
   readonly #closing = new AbortController();
   readonly #sighting = new LeaderSighting();
@@ -35,7 +35,7 @@ export class Election {
   #hasStood = false;
   #isCampaigning = false;
   #term: Term | undefined;
-  /** Campaigns that were aborted, and release the Lease if they win it all the same. */
+  /** Aborted campaigns that are still finishing. If one of them wins the Lease anyway, it releases it. */
   readonly #leaving = new Set<Promise<void>>();
 
   /** @internal */
@@ -59,7 +59,7 @@ export class Election {
    * Replaces the settings.
    *
    * @internal
-   * @returns false if this candidate has stood already, which keeps its settings
+   * @returns false if this candidate has already campaigned; the settings are then left unchanged
    */
   configure(settings: ElectionSettings): boolean {
     if (!this.#hasStood) this.#candidate = this.#candidateOf(settings);
@@ -138,9 +138,7 @@ export class Election {
     return listCandidates(this.#context.api, this.#context.name.lease);
   }
 
-  /**
-   * Who leads, and which candidates have a `priority`: see {@link Lock.status}. Sends one GET more.
-   */
+  /** Returns the leader and the candidates that have a `priority`. Like {@link Lock.status}, with one more GET. */
   async status(options: StatusOptions = {}): Promise<Status> {
     const { api, name, status } = this.#context;
     const metadata = { name: name.lease, namespace: api.namespace };
@@ -190,7 +188,7 @@ export class Election {
       signal?.addEventListener('abort', stop, { once: true });
       if (isAborted(signal)) stop();
       try {
-        // The term may be over before the work has begun.
+        // The term may have ended before the work could start.
         if (term.isLeading()) await this.#lead(term, work);
         if (term.isLeading()) return;
       } catch (error) {
@@ -207,7 +205,7 @@ export class Election {
     const over: PromiseWithResolvers<void> = Promise.withResolvers();
     try {
       await this.#led.run(`election ${this.name}`, async () => {
-        // Before the work begins, as it may resign at once.
+        // Register the work before it starts, because it may resign immediately.
         term.occupy(over.promise);
         await resultOf(() => work(term));
       });
@@ -246,7 +244,7 @@ export class Election {
     }
   }
 
-  /** After a resignation, other candidates have a retry period to take the Lease. */
+  /** After this process has resigned, waits for one retry period so that other candidates can take the Lease. */
   async #letOthersGoFirst(signal: AbortSignal): Promise<void> {
     const { clock } = this.#context.parts;
     const resignedAt = this.#term?.resignedAt;
@@ -255,7 +253,7 @@ export class Election {
     await pause(clock, Math.max(0, resignedAt + retryPeriod - clock.now()), signal);
   }
 
-  /** @throws LeaseholdError `ABORTED` as soon as `signal` aborts, or of a refusal */
+  /** @throws LeaseholdError `ABORTED` as soon as `signal` aborts, or a rejection by the API server */
   async #campaign(value: string | undefined, signal: AbortSignal): Promise<Term> {
     const candidate = this.#candidate;
     const campaign = new Campaign(candidate, this.#sighting, value, signal).run();
@@ -289,7 +287,7 @@ export class Election {
     if (healthProblem !== undefined) this.#term?.endUnhealthy(healthProblem);
   }
 
-  /** An end that the work itself asks for does not wait for the work. */
+  /** Ends the term and waits for its work, unless the caller is that work itself, which would deadlock. */
   async #stepDown(transferTo?: string): Promise<void> {
     if (this.#term) await this.#led.untilOver(this.#term.stepDown(transferTo));
   }

@@ -37,13 +37,15 @@ export interface Leader {
 /** The Lease is also read this often, in case the watch misses something. */
 const POLL_MS = 60_000;
 
-/** Since when this process has seen a leader without a renewal; survives its campaigns. */
+/** Tracks how long the leader has not renewed, as seen by this process. Kept across campaigns. */
 export class LeaderSighting {
   readonly #sighting = new Sighting();
   /** The Lease of this process's last term. */
   own: TermLease | undefined;
 
-  /** Takes in the Lease as seen at `now`; returns since when it has looked like this. */
+  /**
+   * Records the Lease as seen at `now`. Returns the time since which its holder and `renewTime` have been unchanged.
+   */
   see(lease: Lease, now: number): number {
     const { uid } = lease.metadata;
     const { holderIdentity, renewTime } = lease.spec ?? {};
@@ -54,11 +56,11 @@ export class LeaderSighting {
 }
 
 /**
- * Yields the leader now, and whenever it or its value changes. Yields undefined when nobody leads: the Lease is missing
- * or free, or the leader has not been seen to renew it for the Lease's duration.
+ * Yields the current leader, and again whenever the leader or its value changes. Yields undefined when there is no
+ * leader: the Lease is missing or free, or no renewal was seen for the Lease's duration.
  *
- * @param fallbackSeconds - the duration of a Lease that states none
- * @throws LeaseholdError `FOREIGN_LEASE` for a Lease that is no election, or of a refusal
+ * @param fallbackSeconds - the duration to use if the Lease specifies none
+ * @throws LeaseholdError `FOREIGN_LEASE` if the Lease is not an election, or a rejection by the API server
  */
 export async function* observeLeader(
   context: { readonly api: LeaseApi; readonly parts: Parts; readonly name: LeaseName },
@@ -96,7 +98,7 @@ export async function* observeLeader(
           } else if (isSilent) {
             leader = undefined;
           } else {
-            // Perhaps only the watch is silent.
+            // Confirm the expiry with a read, because the watch may have missed renewals.
             const read = await view.read();
             isSilent = read.kind === 'done';
             if (read.kind !== 'done' && !isMissing(read)) await trouble.wait(read, 'read', signal);
@@ -140,10 +142,11 @@ function leaderOf(lease: Lease | undefined): Leader | undefined {
 }
 
 /**
- * The candidates that have a priority, the highest first. Sends one GET for the list, and one for the session of each.
+ * Lists the candidates that have a priority, the highest first. Sends one GET for the list, and one for each
+ * candidate's session.
  *
- * @param election - the name of its Lease
- * @throws LeaseholdError when they cannot be read; `FOREIGN_LEASE`
+ * @param election - the name of the election's Lease
+ * @throws LeaseholdError if the candidates cannot be read; `FOREIGN_LEASE`
  */
 export async function listCandidates(api: LeaseApi, election: string): Promise<Candidate[]> {
   const { lease } = leaseName(candidatesOf(election));
@@ -158,7 +161,10 @@ export async function listCandidates(api: LeaseApi, election: string): Promise<C
   return listed.flat().sort(byPriority);
 }
 
-/** Whether the candidate's session was renewed within its ttl, by the server's clock. No proof, and nothing relies on it. */
+/**
+ * Whether the candidate's session was renewed within its TTL, by the API server's clock. This is only a hint: safety
+ * does not depend on it.
+ */
 async function isAlive(api: LeaseApi, entry: Entry): Promise<boolean> {
   const session = await readSession({ api }, entry.session, entry.sessionUid);
   if (session.state !== 'present' || isKnownDead(session, entry.id)) return false;

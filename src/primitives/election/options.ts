@@ -27,7 +27,7 @@ export interface ElectionOptions {
   readonly leaderLabel?: boolean;
   /**
    * A whole number from -1,000,000 to 1,000,000. A candidate asks a leader of lower priority to resign, after
-   * `preemptAfter`. By default, a candidate has no priority: it asks nobody, and nobody asks it.
+   * `preemptAfter`. By default, a candidate has no priority: it does not preempt and is not preempted.
    */
   readonly priority?: number;
   /** How long a candidate waits before it asks a leader of lower priority to resign. The default is `leaseDuration`. */
@@ -57,7 +57,7 @@ export interface StandOptions extends CampaignOptions {
   readonly value?: string;
 }
 
-/** The checked options of a candidate, with defaults filled in. Times are in milliseconds unless the name says seconds. */
+/** The validated options of a candidate, with defaults filled in. Times are in milliseconds, except `leaseSeconds`. */
 export interface ElectionSettings {
   readonly identity: string;
   readonly leaderLabel: boolean;
@@ -139,7 +139,7 @@ function policyOf(options: ElectionOptions, leaseDuration: number) {
   const timeout = milliseconds(healthTimeout ?? '1s', 'healthTimeout');
   if (timeout < 1) throw invalid('healthTimeout is 0: every answer would be too late');
   return {
-    // A negative zero would be another one in the Lease.
+    // Adding 0 normalizes -0 to 0.
     priority: priority === undefined ? undefined : priority + 0,
     preemptAfter: milliseconds(preemptAfter ?? leaseDuration, 'preemptAfter'),
     standFor: milliseconds(standFor ?? 0, 'standFor'),

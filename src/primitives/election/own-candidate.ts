@@ -13,10 +13,10 @@ import type { ElectionSettings } from './options.ts';
 import { Preemption } from './preemption.ts';
 
 /**
- * Keeps a candidate in the list of its election until `signal` aborts. Resolves when the entry is gone or the API
- * server cannot be reached; never rejects.
+ * Keeps a candidate in the candidate list of its election until `signal` aborts. Resolves when the entry is removed or
+ * the API server cannot be reached. Never rejects.
  *
- * @param election - the name of its Lease
+ * @param election - the name of the election's Lease
  */
 export type KeepListed = (
   election: string,
@@ -31,34 +31,34 @@ export interface ElectionContext {
   readonly principal: Principal;
   readonly announcer: Announcer;
   readonly keepListed?: KeepListed;
-  /** Where the work of this process runs, if known. */
+  /** The container in which the work of this process runs, if known. */
   readonly container?: string | undefined;
 }
 
 /**
- * This process as a candidate: whether and since when it may lead. It may when it has been healthy for `standFor`. The
- * application's `health` is called only while the candidate stands or leads. If the candidate has a priority,
- * it is in the list of candidates for as long as it may lead.
+ * Tracks whether this process may lead, and from when. It may lead once it has been healthy for `standFor`. The
+ * application's `health` callback is called only while the process campaigns or leads. A candidate that has a priority
+ * is in the candidate list for as long as it may lead.
  */
 export class OwnCandidate {
   readonly context: ElectionContext;
   readonly settings: ElectionSettings;
-  /** When this process became a candidate, on the clock's scale. */
+  /** When this process became a candidate, on the monotonic clock. */
   readonly since: number;
   readonly preemption: Preemption | undefined;
   /** Why this process is unhealthy; undefined if it is healthy, or not checked yet. */
   healthProblem: string | undefined;
   readonly #listeners = new Set<() => void>();
-  /** How many calls and terms need this candidate. */
+  /** Reference count of the calls and terms that use this candidate. */
   #users = 0;
   #isClosed = false;
   #checks = new AbortController();
-  /** Whether a health check has ended since the checks were started. */
+  /** Whether a health check has completed since the checks were started. */
   #isChecked = false;
   #healthySince: number | undefined;
   /** The call of `health` that has not returned yet. */
   #call: { readonly at: number; readonly answer: Promise<boolean> } | undefined;
-  /** Aborts to leave the list of candidates. */
+  /** Abort this to leave the candidate list. */
   #listing: AbortController | undefined;
   readonly #listings = new Set<Promise<void>>();
   #cancelListing: () => void = () => undefined;
@@ -73,7 +73,7 @@ export class OwnCandidate {
       priority === undefined ? undefined : new Preemption(context, settings, priority);
   }
 
-  /** From when on it may lead, on the clock's scale; infinity while it may not. */
+  /** The time from which this process may lead, on the monotonic clock. Infinity while it is unhealthy or unchecked. */
   get mayLeadFrom(): number {
     const since = this.#isChecked ? this.#healthySince : undefined;
     return since === undefined ? Number.POSITIVE_INFINITY : since + this.settings.standFor;
@@ -84,7 +84,7 @@ export class OwnCandidate {
     return () => this.#listeners.delete(listener);
   }
 
-  /** Stands until the returned function is called. Calls may overlap. */
+  /** Keeps the candidacy and its health checks active until the returned function is called. Calls may overlap. */
   stand(): () => void {
     this.#users += 1;
     if (this.#users === 1 && !this.#isClosed) {
@@ -99,7 +99,7 @@ export class OwnCandidate {
     };
   }
 
-  /** Stands no more. Resolves when this candidate has left the list. */
+  /** Ends the candidacy. Resolves when this candidate has left the candidate list. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#stopChecks();
@@ -107,8 +107,8 @@ export class OwnCandidate {
   }
 
   /**
-   * Warns once per term if the leader has another lease duration than this candidate. Some libraries wait only for
-   * their own duration, so that two processes may lead at once.
+   * Warns once per term if the leader uses a different lease duration than this candidate. Some libraries wait only for
+   * their own duration, so two processes could lead at once.
    */
   compareDuration(lease: Lease): void {
     const { holderIdentity: leader, leaseDurationSeconds: seconds } = lease.spec ?? {};
@@ -156,7 +156,9 @@ export class OwnCandidate {
     }
   }
 
-  /** Calls `health`, unless an earlier call has not returned yet: then it waits for that one. */
+  /**
+   * Calls `health` and returns the problem, if any. If an earlier call is still pending, waits for that call instead.
+   */
   async #problemBy(health: NonNullable<ElectionSettings['health']>): Promise<string | undefined> {
     const { healthTimeout } = this.settings;
     this.#call ??= {
@@ -194,7 +196,7 @@ export class OwnCandidate {
     for (const listener of [...this.#listeners]) listener();
   }
 
-  /** Enters the list of candidates, now or when it may lead, or leaves it. */
+  /** Joins the candidate list as soon as this process may lead, and leaves the list while it may not. */
   #updateList(): void {
     const { keepListed, name, parts } = this.context;
     const { identity, priority } = this.settings;

@@ -8,8 +8,8 @@ import type { ElectionSettings } from './options.ts';
 import type { ElectionContext } from './own-candidate.ts';
 
 /**
- * Asks a leader of lower priority to resign in favour of this candidate. Before that, `preemptAfter` must have passed
- * since the candidate has seen the leader's term, and since it may lead itself.
+ * Requests that a leader of lower priority resign in favor of this candidate. The request is sent only after the
+ * candidate has both observed the leader's term and been eligible to lead for `preemptAfter`.
  */
 export class Preemption {
   readonly #context: ElectionContext;
@@ -28,9 +28,9 @@ export class Preemption {
   }
 
   /**
-   * When to ask the leader of this Lease to resign, on the clock's scale; infinity if it is not to be asked.
+   * When to request the leader's resignation, on the monotonic clock. Infinity if no request should be sent.
    *
-   * @param mayLeadFrom - from when on this candidate may lead
+   * @param mayLeadFrom - the time from which this candidate may lead
    */
   dueAt(lease: Lease, mayLeadFrom: number): number {
     const now = this.#now;
@@ -42,7 +42,7 @@ export class Preemption {
       this.#hasGivenWay = false;
     }
     const { priority } = publishedIn(lease);
-    // A leader without a priority takes no part in preemption: it may use another library.
+    // A leader without a priority is never preempted, because it may use another library.
     if (priority === undefined || priority >= this.#self.priority) return Number.POSITIVE_INFINITY;
     if (this.#asking || resignRequest(lease)) return Number.POSITIVE_INFINITY;
     return Math.max(
@@ -51,11 +51,11 @@ export class Preemption {
     );
   }
 
-  /** Tries once to ask the leader of this Lease. Never rejects. */
+  /** Tries once to request the leader's resignation. Never rejects. */
   async ask(lease: Lease, signal: AbortSignal): Promise<void> {
     this.#asking = true;
     try {
-      // Only once per term: the better candidate in the list may be unable to lead.
+      // Defer to a candidate of higher priority only once per term, because that candidate may be unable to lead.
       if (!this.#hasGivenWay && (await this.#isBetterListed())) {
         this.#hasGivenWay = true;
         this.#notBefore = this.#now + 2 * this.#settings.retryPeriod;
@@ -95,7 +95,7 @@ export class Preemption {
       { fieldManager: ASKER },
     );
     if (outcome.kind !== 'done') {
-      // A random pause: the write may have conflicted with a renewal, which comes at regular times.
+      // Retry with jitter, because the write may have conflicted with one of the periodic renewals.
       const wait = this.#settings.retryPeriod * (0.5 + this.#context.parts.random());
       this.#notBefore = this.#now + (isConflict(outcome) ? wait / 4 : wait);
       return;

@@ -30,19 +30,24 @@ interface Publication extends PromiseWithResolvers<void> {
 }
 
 /**
- * The Lease of one term: renews it with what the leader publishes, and releases it. After the term it tells since when
- * the Lease has been as this process left it.
+ * The Lease of one term. Renews it, including the published value, and releases it. After the term, reports how long
+ * the Lease has been unchanged since this process last wrote it.
  */
 export class TermLease {
-  /** Whether the work of the term has ended, so that nobody leads although the Lease may name this process. */
+  /**
+   * Whether the work of the term has ended. If so, no process acts as leader, even if the Lease still names this one.
+   */
   workHasEnded = false;
   readonly #candidate: OwnCandidate;
   readonly #tenure: Tenure;
   readonly #acquireTime: string;
   #published: Published;
-  /** The oldest first. */
+  /** Values that are not stored yet, oldest first. */
   readonly #publications: Publication[] = [];
-  /** When each write that may be stored was sent, by its renewTime: the last confirmed one, and later ones. */
+  /**
+   * The send times of the last confirmed write and of all later writes, keyed by `renewTime`. Any of them may be the
+   * stored one.
+   */
   readonly #writes: Map<string, number>;
 
   constructor(candidate: OwnCandidate, { lease, sentAt }: Won, owner: TermLeaseOwner) {
@@ -77,7 +82,8 @@ export class TermLease {
             observe({ type: 'leadership-warning', election, validForMs: until - clock.now() });
           },
           onLost: (loss) => {
-            // A term that has expired is still in the Lease: a supervisor may have to release it.
+            // An expired term is still recorded in the Lease, so keep it announced: a supervisor may have to release
+            // it.
             if (loss.reason !== 'expired') this.#endAnnouncement();
             owner.onLost(loss);
           },
@@ -91,7 +97,7 @@ export class TermLease {
   start(): void {
     const { announcer, name } = this.#candidate.context;
     const { identity } = this.#candidate.settings;
-    // Announced again: another write may have been announced since the one that won.
+    // Announce the term again, because another write may have been announced after the winning one.
     announcer.termBegan({ election: name.lease, identity, acquireTime: this.#acquireTime });
     announcer.seen?.(name.lease, this.#tenure.lease);
     this.#tenure.start();
@@ -124,15 +130,15 @@ export class TermLease {
   }
 
   /**
-   * Stops renewing and releases the Lease, as long as it is in this term. Tries until the term would have expired.
+   * Stops renewing and releases the Lease, if it still belongs to this term. Retries until the term would have expired.
    *
-   * @param stoodFor - for how many milliseconds this process was a candidate, if it does not stand again
-   * @returns whether the Lease is known to be out of this term; false also if it was deleted
+   * @param stoodFor - how long this process was a candidate, in milliseconds; given only if it will not campaign again
+   * @returns whether the Lease is known to no longer belong to this term; false if it was deleted
    */
   async release(transferTo: string | undefined, stoodFor: number | undefined): Promise<boolean> {
     const { api, name, parts } = this.#candidate.context;
     const { clock } = parts;
-    // Whether or not the release arrives, others come first.
+    // Forget our writes, so that other candidates go first even if the release is lost.
     this.#writes.clear();
     await this.#tenure.end();
     const { retryPeriod } = this.#candidate.settings;
@@ -144,7 +150,7 @@ export class TermLease {
     const releaseSoon = (known?: { readonly lease: Lease }) =>
       compareAndSwap(workshop, name.lease, known, (lease) => {
         if (!lease) return { result: 'deleted' };
-        // Changed by this release, whose answer was lost, or by another candidate.
+        // Either this release was stored and its response lost, or another candidate has taken the Lease.
         if (!this.#isMine(lease)) return { result: 'released' };
         const ending = this.#ending(lease, stoodFor !== undefined);
         const free = released(lease, microTime(clock.wall()), ending, transferTo);
@@ -152,7 +158,7 @@ export class TermLease {
         return { write: () => api.replace(next, this.#tenure.limits()), done: () => 'released' };
       }).catch(() => 'expires');
     let outcome = await releaseSoon({ lease: this.#tenure.lease });
-    // Nobody leads until then. So it tries again after any refusal, and sooner than a busy server asks for.
+    // There is no leader until the release succeeds. So retry after any error, even sooner than `Retry-After` says.
     while (outcome === 'expires' && clock.now() < this.#tenure.validUntil) {
       await pause(clock, workshop.patience);
       outcome = await releaseSoon();
@@ -162,12 +168,13 @@ export class TermLease {
   }
 
   /**
-   * Since when the Lease has not been renewed, if it is as this process left it; minus infinity if the work has ended
-   * as well, as nobody leads then. Undefined if another process has written it, and if others come first because this
-   * leader resigned or was asked to.
+   * The time of the last renewal, if the Lease is still as this process left it. Minus infinity if the work has also
+   * ended, because the Lease can then be retaken immediately. Undefined if another process has written the Lease, or if
+   * this leader resigned or was asked to resign, so that other candidates go first.
    */
   quietSince(lease: Lease): number | undefined {
-    // Another leader was seen. It may still lead if a restore of etcd brings this Lease back.
+    // Another leader was seen, so forget our writes. That leader may still be active if an etcd restore brings our
+    // version back.
     if (!this.#isMine(lease)) this.#writes.clear();
     const sentAt = this.#writes.get(lease.spec?.renewTime ?? '');
     if (sentAt === undefined || resignRequest(lease)) return undefined;
@@ -180,7 +187,10 @@ export class TermLease {
     return resignRequest(lease) ? 'asked' : 'resigned';
   }
 
-  /** Whether the Lease is in this term. The identity alone is no proof: two processes may share one by mistake. */
+  /**
+   * Whether the Lease belongs to this term. Comparing the identity is not enough: two processes may share one by
+   * mistake.
+   */
   #isMine({ metadata, spec }: Lease): boolean {
     return (
       metadata.uid === this.#tenure.lease.metadata.uid &&
@@ -189,7 +199,7 @@ export class TermLease {
     );
   }
 
-  /** The API for renewals: notes when each is sent. */
+  /** Wraps the API to record the send time of each renewal. */
   #noting(api: LeaseApi): LeaseApi {
     const replace: LeaseApi['replace'] = (lease, limits) => {
       this.#writes.set(lease.spec?.renewTime ?? '', this.#candidate.context.parts.clock.now());

@@ -21,9 +21,9 @@ export interface Leadership extends AsyncDisposable {
   /** Milliseconds until the leadership ends if no further renewal succeeds. 0 when it has ended. */
   readonly validFor: number;
   /**
-   * Aborts when the work has to stop. The reason is `LOST` if the leadership was lost, and `ABORTED` if it was resigned
-   * or somebody asks for that with `leasehold resign`. Then this process leads until {@link Leadership.resign}, so call
-   * that as soon as the work has stopped.
+   * Aborts when the work has to stop. The reason is `LOST` if the leadership was lost. It is `ABORTED` if this process
+   * resigned, or if `leasehold resign` requested that. After a request, this process still leads until
+   * {@link Leadership.resign}, so call that as soon as the work has stopped.
    */
   readonly signal: AbortSignal;
   /**
@@ -66,7 +66,7 @@ export class Term implements Leadership {
   readonly identity: string;
   readonly fence: bigint;
   readonly lease: TermLease;
-  /** When the term was resigned, on the clock's scale; undefined if it was not. */
+  /** When the leader resigned, on the monotonic clock. Undefined if it has not resigned. */
   resignedAt: number | undefined;
   readonly #candidate: OwnCandidate;
   readonly #stop = new AbortController();
@@ -75,7 +75,7 @@ export class Term implements Leadership {
   #work: Promise<void> | undefined;
   #context: AsyncResource | undefined;
   #request: ResignRequest | undefined;
-  /** Whether this process does not stand again. */
+  /** Whether this is the last term, because the process will not campaign again. */
   #isLast = false;
   #cancelGrace: (() => void) | undefined;
   #resigning: Promise<void> | undefined;
@@ -108,7 +108,9 @@ export class Term implements Leadership {
     return this.lease.valid;
   }
 
-  /** Looks at the clock first: after a stall, the signal aborts later than the term ends. */
+  /**
+   * Checks the clock before the signal, because after a process pause the signal aborts later than the term expires.
+   */
   isLeading(): boolean {
     return this.valid && !this.signal.aborted;
   }
@@ -140,14 +142,14 @@ export class Term implements Leadership {
     return this.resign();
   }
 
-  /** Says that this work runs under the term: an orderly end waits for it. */
+  /** Registers the work that runs under this term. A graceful resignation waits for it. */
   occupy(work: Promise<void>): void {
     this.#work = work;
-    // Listeners of the signal count as part of the work, see `Works`: they may resign, or close the client.
+    // Abort listeners run in the async context of the work, because they may resign or close the client.
     this.#context = new AsyncResource('leasehold');
   }
 
-  /** Asks the work to stop, waits until it has ended, and resigns. Without work it resigns at once. */
+  /** Signals the work to stop, waits until it has ended, and resigns. Resigns immediately if there is no work. */
   async stepDown(transferTo = this.#request?.transferTo): Promise<void> {
     if (!this.#work || !this.valid) {
       await this.#resign(transferTo);
@@ -158,14 +160,20 @@ export class Term implements Leadership {
     await this.resign();
   }
 
-  /** Asks the work to stop as this process does not stand again. Resolves when the work has ended; then resign. */
+  /**
+   * Signals the work to stop because this process will not campaign again. Resolves when the work has ended; the caller
+   * must then resign.
+   */
   async retire(): Promise<void> {
     this.#isLast = true;
     this.#tellWork('ABORTED', `leadership of ${this.name} is about to be resigned; stop the work`);
     await this.#work;
   }
 
-  /** Asks the work to stop as this process is unhealthy. If it does not stop in time, the term is lost. */
+  /**
+   * Signals the work to stop because this process is unhealthy. If the work does not stop within `renewDeadline`, the
+   * term is lost.
+   */
   endUnhealthy(problem: string): void {
     if (this.#cancelGrace || !this.valid) return;
     const { name } = this;
@@ -187,7 +195,7 @@ export class Term implements Leadership {
     return this.#candidate.context.parts.clock;
   }
 
-  /** Tells in the async context of the work, if there is any. */
+  /** Emits an event in the async context of the work, if there is any work. */
   #observe(event: LeaseholdEvent): void {
     this.#inWork(() => this.#candidate.context.parts.observe(event));
   }
@@ -197,7 +205,10 @@ export class Term implements Leadership {
     else task();
   }
 
-  /** Asks the work to stop, once. If several in this process ask, the last one names the successor. */
+  /**
+   * Signals the work to stop, on the first call only. If there are several calls, the last one determines the
+   * successor.
+   */
   #ask(request: ResignRequest): void {
     const isAsked = this.#request !== undefined;
     this.#request = request;
@@ -214,7 +225,7 @@ export class Term implements Leadership {
 
   #end(code: 'LOST' | 'ABORTED', message: string): void {
     this.#tellWork(code, message);
-    // The election remembers its last term.
+    // The election keeps a reference to its last term, so drop the async context to free memory.
     this.#context = undefined;
     this.#cancelGrace?.();
     this.lease.refusePublications(this.#notPublished(code));

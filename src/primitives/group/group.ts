@@ -22,9 +22,12 @@ import {
 } from './member.ts';
 import { dropDead } from './neighbors.ts';
 
-/** In case the watch misses a change. */
+/** How often the record is read, in case the watch misses a change. */
 const POLL_MS = 60_000;
-/** Those who only follow the group may be thousands: they leave the dead to its members, and read this many times less. */
+/**
+ * Passive followers of a group may number in the thousands. They poll this many times less often, and rely on the
+ * members to remove dead entries.
+ */
 const POLLS_OF_FOLLOWERS = 30;
 
 export interface JoinOptions {
@@ -43,23 +46,24 @@ export interface ObserveOptions {
 }
 
 /**
- * Processes that know each other. A member that dies is removed after a TTL. Create it with {@link Leasehold.group}.
+ * A set of processes that can list and observe each other. A member that dies is removed after a TTL. Create it with
+ * {@link Leasehold.group}.
  */
 export class Group {
   readonly name: string;
-  /** @internal The members as far as known, while the group is followed. */
+  /** @internal The last known members. Undefined while the group is not watched. */
   known: readonly Member[] | undefined;
-  /** @internal A lasting refusal of the API server, because of which the group cannot be followed. */
+  /** @internal A persistent API error that prevents watching the group. */
   refusal: LeaseholdError | undefined;
-  /** The record, seen as a shared lock. */
+  /** The group's record, treated as a shared lock. */
   readonly #target: LockTarget;
   readonly #trouble: Trouble;
-  /** Also those that are over, while the record may still name them. */
+  /** The memberships of this process, including ended ones whose entries may still be in the record. */
   readonly #memberships = new Set<EnteredMembership>();
   readonly #joining = new Set<Promise<unknown>>();
   readonly #closing = new AbortController();
   readonly #listeners = new Set<() => void>();
-  /** The watch runs while anybody in this process needs it: members, observers, and those who only follow the group. */
+  /** Reference count of the members, observers and followers in this process. The watch runs while it is above 0. */
   #users = 0;
   #followers = 0;
   #stop: () => void = () => undefined;
@@ -95,7 +99,7 @@ export class Group {
     this.#joining.add(over);
     const membership = await unlessAborted(joining, signal);
     if (membership) return membership;
-    // If it joins after `signal` has aborted, it leaves again.
+    // If the join succeeds after `signal` has aborted, leave the group again.
     joining.then(
       (late) => late.leave(),
       () => undefined,
@@ -115,7 +119,7 @@ export class Group {
     throw this.#aborted('reading', signal);
   }
 
-  /** The members as `holders`: see {@link Lock.status}. */
+  /** Returns the status of the group, with the members as `holders`: see {@link Lock.status}. */
   async status(options: StatusOptions = {}): Promise<Status> {
     const { name, context } = this.#target;
     const metadata = newMetadata('lock', name, context.api.namespace);
@@ -145,7 +149,7 @@ export class Group {
     try {
       while (!end.aborted) {
         const members = this.known;
-        // With this refusal no more changes are received. One from before this call may be outdated.
+        // After this error no more changes arrive. Ignore an error from before this call, which may be outdated.
         if (this.refusal && wasWoken) throw this.refusal;
         if (members && members !== told) {
           const change = changeBetween(told ?? [], members);
@@ -175,7 +179,7 @@ export class Group {
     return this.#use(true, listener);
   }
 
-  /** @internal Leaves it. */
+  /** @internal Ends all memberships of this process in the group. */
   async close(): Promise<void> {
     this.#closing.abort();
     await Promise.all(this.#joining);
@@ -214,7 +218,7 @@ export class Group {
     }
   }
 
-  /** Removes the entry later, if its session is lost before it has left the record. */
+  /** Schedules the removal of an entry that may remain in the record because its session was lost. */
   async #expire(attempt: Attempt | undefined): Promise<void> {
     if (!mayRemain(attempt)) return;
     const { clock } = this.#target.context.parts;
@@ -258,7 +262,7 @@ export class Group {
     const look = (): void => this.#look();
     const unsubscribe = [view.subscribe(look), context.deaths.subscribe(look)];
     this.refusal = undefined;
-    // A member may have left after the last watch had ended.
+    // Discard the cached state: a member may have left since the last watch ended.
     view.forget();
     view.startWatch();
     const stopping = new AbortController();
@@ -267,7 +271,7 @@ export class Group {
       stopping.abort();
       for (const one of unsubscribe) one();
       view.stopWatch();
-      // What was seen is outdated when somebody follows the group again.
+      // Discard the cached state, which would be stale when the watch is next started.
       view.forget();
       this.known = undefined;
     };
@@ -280,7 +284,7 @@ export class Group {
       if (stop.aborted) return;
       if (this.#users === this.#followers && poll % POLLS_OF_FOLLOWERS > 0) continue;
       await view.read({ signal: stop });
-      // If the Lease is not a group or cannot be read, nobody is removed.
+      // If the Lease is not a group or cannot be read, no member is removed.
       await dropDead(this.#target, stop).catch(() => undefined);
     }
   }

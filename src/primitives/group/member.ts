@@ -14,9 +14,12 @@ export interface Member {
   readonly metadata: Metadata;
   /** Name of the Lease of its session, which starts with the name of its Pod or host. */
   readonly session: string;
-  /** Orders members by when they joined. Members that one write has admitted have the same value; use the id then. */
+  /**
+   * Orders members by when they joined. Members that were admitted by the same write have the same value; order those
+   * by id.
+   */
   readonly arrival: bigint;
-  /** When it joined, by the clock of the process that admitted it. For people. */
+  /** When the member joined, by the clock of the process that admitted it. For display only. */
   readonly since: Date | undefined;
 }
 
@@ -36,7 +39,7 @@ export function membersOf(record: LockRecord, isDead: (entry: Entry) => boolean)
     if (!isMember(entry) || isDead(entry)) continue;
     const { id, session } = entry;
     const metadata = metadataOf(entry) ?? {};
-    // The creator of the record gets its fencing token with the next write. Until then it is the current version.
+    // The creator of the record has no fencing token until the next write, so fall back to the current version.
     const arrival = entry.fence ?? record.version;
     const since = entry.since === undefined ? undefined : new Date(entry.since);
     members.push({ id, metadata, session, arrival, since });
@@ -60,15 +63,16 @@ export interface Membership extends AsyncDisposable {
   /** The id by which others know this member. */
   readonly id: string;
   readonly metadata: Metadata;
-  /** Whether it is still a member, by our own clock. */
+  /** Whether this process is still a member, by its own clock. */
   readonly valid: boolean;
   /** Aborts with a {@link LeaseholdError} `LOST` when the membership is lost. Join again to become a new member. */
   readonly signal: AbortSignal;
   /**
-   * After a loss: leaves the group if that was because somebody deleted the session, as others would count it for a ttl.
+   * After the membership was lost because its session was deleted, removes the entry from the group. Otherwise other
+   * processes would count the member for one more TTL.
    *
    * @internal
-   * @returns whether it was
+   * @returns whether the session was deleted
    */
   withdraw(): Promise<boolean>;
   /**

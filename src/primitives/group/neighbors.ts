@@ -12,13 +12,17 @@ import { FollowedSessions } from '../../session/followed-sessions.ts';
 /** Each member watches the sessions of the next two. So a group of n members needs 2n watches and not n². */
 const FOLLOWED = 2;
 /**
- * Members on one node often die together. So after a death each member watches this many, and one
- * more for each dead member that it has found. So does one that joins so few: all of them may have died before.
+ * Members on one node often die together. So a death starts an alarm, during which each member watches this many
+ * sessions, plus one for each dead member that it has found. A member that joins a group of at most this size also
+ * starts an alarm, because all earlier members may be dead.
  */
 const FOLLOWED_IN_ALARM = 16;
 /** How long an alarm lasts, in TTLs. Sessions that died together are found within one TTL. */
 const ALARM_TTLS = 3;
-/** Many members may come and go at once. The selection is updated at most once in this time. */
+/**
+ * The set of watched sessions is updated at most once per this interval, because many members may join and leave at
+ * once.
+ */
 const LOOK_EVERY_MS = 1_000;
 
 /**
@@ -31,13 +35,13 @@ export class Neighbours {
   readonly #followed: FollowedSessions;
   readonly #unsubscribe: () => void;
   readonly #stopping = new AbortController();
-  /** Dead members that it has found in this alarm. */
+  /** The ids of the dead members found during the current alarm. */
   readonly #found = new Set<string>();
   #alarmUntil = 0;
   /** Whether etcd was restored from a backup. Then the record may contain members that have left since. */
   #isRestored = false;
   #version = 0n;
-  /** The entries whose owners were asked about them, and when each session was asked last. */
+  /** The entries that have been challenged, and the time of the last challenge of each session. */
   readonly #challenged = new Set<string>();
   readonly #challengedAt = new Map<string, number>();
   #cancelLook: (() => void) | undefined;
@@ -60,7 +64,7 @@ export class Neighbours {
     );
     const { holders } = recordIn(view.state()?.lease) ?? { holders: [] };
     if (holders.length <= FOLLOWED_IN_ALARM) this.#alarm(holders);
-    // It may find that our own session is lost, which stops this.
+    // Deferred, because the check may find that our own session is lost, which calls `stop`.
     soon(() => this.#look());
   }
 
@@ -98,7 +102,10 @@ export class Neighbours {
     void this.#removeDead();
   }
 
-  /** Returns false if it has to do that later: there is room for one question in a session, until its next renewal. */
+  /**
+   * Challenges an entry. Returns false if that must be retried later, because a session can hold only one challenge
+   * until its next renewal.
+   */
   #challenge(entry: Entry): boolean {
     if (this.#challenged.has(entry.id)) return true;
     const { deaths, parts } = this.#target.context;
@@ -134,7 +141,7 @@ export class Neighbours {
         return { write: () => settleNow(this.#target, record, settlement) };
       });
     } catch (error) {
-      // If it is refused, others may do it, or it is tried again after the next change.
+      // If the write is rejected, another member may remove the entries, or we retry after the next change.
       if (!isLeaseholdError(error)) throw error;
     } finally {
       this.#removing = false;
@@ -170,6 +177,6 @@ export async function dropDead(target: LockTarget, signal: AbortSignal): Promise
   if (!(await deaths.provenDeadNow(one, name.original, signal))) return;
   await Promise.all(members.map((entry) => deaths.provenDeadNow(entry, name.original, signal)));
   const settlement = settle(record, deaths.isDead);
-  // If this write fails, others were faster, or the next look tries again.
+  // If this write fails, another process has already removed the entries, or the next poll retries.
   if (settlement.action !== 'none') await writeSettlement(target, record, settlement);
 }

@@ -21,30 +21,36 @@ import {
   type NotCreated,
 } from './writes.ts';
 
-/** How often a waiter reads the record in case the watch is silent: one that misses its grant holds up all others. */
+/**
+ * The longest interval at which a waiter reads the record in case the watch is stalled. A waiter that misses its grant
+ * blocks all others.
+ */
 const POLL_MS = 60_000;
 const POLL_NEXT_MS = 12_000;
 const POLL_PER_PLACE_MS = 1_000;
-/** After a refused CREATE the watch has this time to show the record; then the waiter reads it. */
+/** After a CREATE conflicts, the waiter gives the watch this long to deliver the record, and then reads it. */
 const REREAD_MS = 1_000;
-/** After so many conflicts with others that enter, a process queues: then one write lets all of them in. */
+/**
+ * After this many conflicts while joining the holders directly, a process queues instead. One write can then grant the
+ * lock to all queued processes.
+ */
 const MOST_ENTER_CONFLICTS = 2;
 
 type Step = <T>(task: () => T) => T;
 
-/** Who waits for an acquisition. */
+/** Callbacks of the code that waits for an acquisition. */
 interface Waiting {
   /** Called with each attempt before its first request. */
   readonly begins: (attempt: Attempt) => void;
-  /** Runs one step in the async context of the call that waits for it. Other calls may take its place. */
+  /** Runs one step in the async context of the call that is currently waiting. That call may change between steps. */
   readonly step?: Step;
 }
 
 /**
- * Acquires the lock, and waits for it as long as that takes. If the session is lost meanwhile, it tries again with another.
+ * Acquires the lock, waiting as long as necessary. If the session is lost meanwhile, retries with a new session.
  *
- * @throws LeaseholdError `ABORTED` when `signal` has aborted and the entry was taken back; `FOREIGN_LEASE`,
- * `UNREADABLE_RECORD`, or of a refusal
+ * @throws LeaseholdError `ABORTED` when `signal` has aborted and the entry was removed; `FOREIGN_LEASE`,
+ *   `UNREADABLE_RECORD`, or a rejection by the API server
  */
 export async function acquire(
   target: LockTarget,
@@ -59,16 +65,16 @@ export async function acquire(
     begins(attempt);
     const { view } = target;
     const mayBeFree = !view.watching && !view.state()?.lease;
-    // Most locks are free, and then this is all that it takes.
+    // Fast path: most locks are free, so a single CREATE acquires them.
     const created = mayBeFree ? await step(() => create(target, attempt)) : undefined;
     const grant =
       created && !('failure' in created)
         ? created
         : await new Acquisition(target, attempt, signal, step, created).run();
-    // Checked after the record was read: the process may have been paused meanwhile, and the session have ended.
+    // Check the session after reading the record: it may have expired while the process was paused.
     if (grant && session.valid) return grant;
     attempt.leave();
-    // Otherwise others would wait for this entry for a ttl.
+    // Remove the entry of a deleted session, or other processes would wait a full TTL for it.
     if (session.isDeleted) await release(target, attempt);
   }
 }
@@ -78,15 +84,15 @@ function givenUp(): LeaseholdError {
 }
 
 /**
- * Waits for a lock that is not known to be free: the loop of a waiter, level-triggered. Each round looks at the record
- * as it is last known and does the one thing that it calls for. If the record has changed, the API server refuses the
- * write, and the next round looks again.
+ * The level-triggered loop of a waiter, for a lock that is not known to be free. Each round inspects the last known
+ * record and takes one action. If the record has changed meanwhile, the API server rejects the write, and the next
+ * round starts from the new state.
  *
- *     missing          create it, naming only myself
- *     I am a holder    hold
- *     I am not in it   join the queue
- *     somebody dead, or capacity free    settle
- *     otherwise        wait for a change
+ * - The record is missing: create it with this attempt as the only holder.
+ * - This attempt is a holder: return the grant.
+ * - This attempt is not in the record: join the queue.
+ * - An entry is dead, or capacity is free: settle.
+ * - Otherwise: wait for a change.
  */
 class Acquisition {
   readonly #target: LockTarget;
@@ -134,7 +140,7 @@ class Acquisition {
     const unsubscribe = view.subscribe(wake);
     session.signal.addEventListener('abort', wake);
     signal.addEventListener('abort', wake);
-    // If it has aborted already, there will be no event.
+    // A signal that has already aborted fires no event.
     if (signal.aborted || session.signal.aborted) wake();
     try {
       const refused = this.#notCreated;
@@ -156,7 +162,7 @@ class Acquisition {
     }
   }
 
-  /** Takes the entry back. If it was granted the lock meanwhile, it releases that. */
+  /** Removes the entry from the queue. If the lock was granted meanwhile, releases it. */
   async #withdraw(): Promise<void> {
     const joinedUid = this.#joinedUid;
     this.#attempt.leave();
@@ -197,7 +203,10 @@ class Acquisition {
     if (read.kind === 'unknown') await this.#untilRetry(read, 'read');
   }
 
-  /** Where the attempt is in the record. The view may be old, so that it reads the record before it believes an error. */
+  /**
+   * Locates the attempt in the record. The view may be stale, so an error is confirmed by a fresh read before it is
+   * thrown.
+   */
   async #placeNow(): Promise<Place | undefined> {
     const { view } = this.#target;
     try {
@@ -217,7 +226,7 @@ class Acquisition {
 
   async #afterRefusal({ failure, changes }: NotCreated): Promise<undefined> {
     this.#noteDoubt('create', failure);
-    // Somebody holds the lock. The watch tells who, and often has done so already.
+    // A conflict means that the lock is held. The watch delivers the record, and often has already.
     if (isConflict(failure)) this.#freshness.refused(changes);
     else await this.#untilRetry(failure, 'create');
   }
@@ -239,12 +248,12 @@ class Acquisition {
     return this.#join(found.record.uid);
   }
 
-  /** Enters beside the present holders by one write, if the mode allows it. Returns whether it has tried. */
+  /** Joins the current holders with a single write, if the mode allows it. Returns whether a write was sent. */
   async #enter(record: LockRecord): Promise<boolean> {
     if (this.#enterConflicts >= MOST_ENTER_CONFLICTS) return false;
     const settlement = entering(this.#target, this.#attempt, record);
     if (!settlement) return false;
-    // As after a join: if the caller gives up meanwhile, the entry is taken out.
+    // As after joining the queue, this ensures that the entry is removed if the caller gives up meanwhile.
     this.#joinedUid = record.uid;
     const outcome = await writeSettlement(this.#target, record, settlement);
     if (outcome.kind === 'done') return true;
@@ -270,7 +279,7 @@ class Acquisition {
     const { id: attempt } = this.#attempt;
     const position = found.index;
     context.parts.observe({ type: 'waiting', lock: name.original, attempt, position });
-    // Of those who join at the same time, each later one finds one more in its answer.
+    // Check the queue length in the response, because it includes the processes that joined concurrently before us.
     const waiting = parseRecord(outcome.body).queue.length;
     if (waiting <= MOST_WAITING) return;
     this.#longQueue.stayOut(waiting);
@@ -284,7 +293,7 @@ class Acquisition {
     const poll = Math.min(POLL_MS, POLL_NEXT_MS + found.index * POLL_PER_PLACE_MS);
     const untilPoll = Math.max(0, this.#readAt + poll - clock.now());
     const until = clock.now() + this.#observation.untilNextLook(untilPoll);
-    // If an event concerns only others, it sleeps on without parsing the event.
+    // Keep sleeping through events that affect only other waiters, without parsing them.
     do await this.#sleep(until - clock.now());
     while (clock.now() < until && found.index <= NEAR && !this.#isConcerned());
     if (clock.now() >= this.#readAt + poll) {
@@ -312,12 +321,15 @@ class Acquisition {
       await this.#untilRetry(failure, action);
       return;
     }
-    // Without a pause, a conflict that cannot be looked into would be met again and again.
+    // If the read after a conflict fails too, back off. Otherwise the same conflict would repeat in a busy loop.
     const read = await this.#target.view.read();
     if (read.kind !== 'done' && !isMissing(read)) await this.#untilRetry(read, 'read');
   }
 
-  /** If nobody knows what became of a request that adds the entry, it may take effect at any later time. */
+  /**
+   * Marks the attempt as in doubt if a request that adds its entry has an unknown outcome. Such a request may take
+   * effect at any later time.
+   */
   #noteDoubt(request: string, failure: Failure): void {
     if (failure.kind !== 'unknown' || !failure.sent) return;
     this.#attempt.doubtful = true;
@@ -327,7 +339,7 @@ class Acquisition {
     context.parts.observe({ type: 'doubt', lock: name.original, attempt, request, error });
   }
 
-  /** Waits until it is worth trying again, or until there is something new to look at. */
+  /** Waits for the backoff delay, or until the record changes. */
   async #untilRetry(failure: Failure, action: string): Promise<void> {
     await this.#trouble.waitOrWake(failure, action, this.#wakeup, this.#signal);
     if (failure.kind === 'unknown') await this.#target.view.read();

@@ -14,38 +14,49 @@ import { expire, mayRemain } from './release.ts';
 import { tryOnce } from './try-once.ts';
 import { callerHere, type Caller, type Granter, type KeptHolds, type Leave } from './until-held.ts';
 
-/** After the last use the record is still watched for this time, so that the next caller knows whether it is held. */
+/** The record is watched for this long after the last use, so that the next caller knows whether the lock is held. */
 const WATCH_LINGERS_MS = 5_000;
 
-/** How far the callers of one process share an entry of theirs, instead of asking the API server for another one. */
+/**
+ * The rules by which callers in one process share an existing entry instead of requesting a new one from the API
+ * server.
+ */
 interface Sharing {
-  /** Whether one more caller may hold by this entry. `isNew`: it has waited together with the one that was granted. */
+  /**
+   * Whether another caller may hold the lock through this entry. `isNew` is true if the caller was already waiting when
+   * the entry was granted.
+   */
   mayJoin(entry: HolderEntry, isNew: boolean): boolean;
-  /** Whether the process may ask for another entry while it has this one. */
+  /** Whether the process may request another entry while it has this one. */
   readonly mayAcquireBeside: boolean;
 }
 
 const SHARING: Readonly<Record<Mode, Sharing>> = {
-  /** One after the other. */
+  /** Callers take turns: only one uses the entry at a time. */
   exclusive: {
     mayJoin: (entry) => entry.holds.size === 0 && entry.mayBeHandedOver,
     mayAcquireBeside: false,
   },
-  /** All who wait together; later ones only while no other process waits, so that writers do not starve. */
+  /**
+   * All waiting readers share the entry. Later readers join only while no other process waits, so that writers do not
+   * starve.
+   */
   shared: {
     mayJoin: (entry, isNew) => isNew || entry.othersWaitedLately === false,
     mayAcquireBeside: true,
   },
-  /** An entry holds as many permits as one caller wants. */
+  /** Entries are never shared: each one holds the permits of a single caller. */
   permit: { mayJoin: () => false, mayAcquireBeside: true },
 };
 
-/** The acquisition for the caller that waits first. */
+/** The running acquisition, on behalf of the first caller in the local queue. */
 interface Acquiring {
   readonly weight: number | undefined;
   readonly giveUp: AbortController;
   attempt?: Attempt;
-  /** Resolves when it has ended; if it was given up, it has left the record by then. */
+  /**
+   * Resolves when the acquisition has ended. If it was canceled, its entry has been removed from the record by then.
+   */
   over?: Promise<void>;
 }
 
@@ -73,15 +84,18 @@ export class Cohort implements Granter {
   readonly #onIdle: () => void;
   readonly #waiters = new LocalQueue();
   #acquiring: Acquiring | undefined;
-  /** Those that hold or are leaving. */
+  /** The entries that hold the lock or are being released. */
   readonly #entries = new Set<HolderEntry>();
-  /** Ends a try, beside which nobody may ask for the lock, when somebody waits. */
+  /**
+   * Cancels a running `tryAcquire` of an exclusive lock when a caller starts to wait, because the two cannot run
+   * concurrently.
+   */
   #giveWay: AbortController | undefined;
-  /** What may end in a hold, or is the end of one: closing waits for it. */
+  /** Operations in flight that may acquire or release the lock. `close` waits for them. */
   readonly #pending = new Set<Promise<unknown>>();
   #cancelLinger: () => void = () => undefined;
   readonly #closing = new AbortController();
-  /** Nothing may be sent any more. */
+  /** Set when `close` has finished. No request may be sent after that. */
   #isOver = false;
 
   constructor(target: LockTarget, onIdle: () => void) {
@@ -120,7 +134,10 @@ export class Cohort implements Granter {
     };
   }
 
-  /** One try without waiting for other processes. Callers that wait for an exclusive lock come first. */
+  /**
+   * Tries once, without waiting for other processes. For an exclusive lock, local callers that are already waiting have
+   * priority.
+   */
   async tryAcquire(caller: Caller, signal: AbortSignal | undefined): Promise<Held | undefined> {
     if (this.#closed) throw closed();
     const open = [...this.#entries].find((entry) => this.#mayJoin(entry) && entry.isOpen);
@@ -149,15 +166,19 @@ export class Cohort implements Granter {
     }
   }
 
-  /** The attempt of this process that has to get on before any caller that waits here does. */
+  /** The id of the attempt of this process that must make progress before any local waiter can. */
   get behind(): string | undefined {
     return this.#acquiring?.attempt?.id ?? this.#blocking?.id;
   }
 
-  /** The next caller takes over; if there is none, the entry leaves the record with its last caller. */
+  /**
+   * Hands the entry to the next local caller. If there is none, the entry is removed from the record when its last
+   * caller releases it.
+   */
   async release(hold: Hold<HolderEntry>): Promise<void> {
     const { entry } = hold;
-    // This may find out that the entry is lost. A caller that hears of it may ask for the lock at once.
+    // Read this first, because it may detect that the entry is lost. A caller that is notified of the loss may request
+    // the lock again immediately.
     const { isOpen } = entry;
     if (!entry.holds.delete(hold)) {
       if (hold.isWorkOver && !this.#isOver) await this.#track(entry.abandon(hold));
@@ -169,7 +190,7 @@ export class Cohort implements Granter {
     this.#pump();
   }
 
-  /** Makes of an exclusive hold one of a reader, on an entry that no other caller of this process joins. */
+  /** Converts an exclusive hold to a shared one. No other caller of this process may join that entry. */
   async downgrade(hold: Hold<HolderEntry>): Promise<Hold<HolderEntry> | undefined> {
     const { entry } = hold;
     const reader = callerHere(this.target.context.parts, entry.holds.get(hold));
@@ -177,7 +198,7 @@ export class Cohort implements Granter {
       const isShared = await this.#track(entry.downgrade());
       return isShared ? entry.give(this, reader, 'downgraded', hold) : undefined;
     } finally {
-      // If it was refused, the hold is still there.
+      // If the downgrade was rejected, the exclusive hold still exists and must be released.
       if (entry.holds.delete(hold)) await this.#leave(entry, hold);
       this.#pump();
     }
@@ -188,9 +209,10 @@ export class Cohort implements Granter {
     this.#cancelLinger();
     for (const waiter of this.#waiters.takeAll()) waiter.reject(closed());
     this.#acquiring?.giveUp.abort();
-    // Work may close the client in its first step: only after that step its hold knows of the work.
+    // Work may close the client in its first synchronous step. Yield once, so that the work is registered with its
+    // hold.
     await Promise.resolve();
-    // What is on its way may end in a hold.
+    // Loop, because an operation in flight may still produce a hold.
     while (this.#entries.size + this.#pending.size > 0) {
       const holds = [...this.#entries].flatMap((entry) => [...entry.holds.keys()]);
       await Promise.all([...holds.map((hold) => hold.close(closed())), ...this.#pending]);
@@ -207,19 +229,19 @@ export class Cohort implements Granter {
     return this.#closing.signal.aborted;
   }
 
-  /** The entry that has to leave before this process asks for another one. */
+  /** The entry that must be released before this process requests another one. */
   get #blocking(): HolderEntry | undefined {
     if (this.#sharing.mayAcquireBeside) return undefined;
     return [...this.#entries].find((entry) => entry.mode === this.target.spec.mode);
   }
 
-  /** Whether the mode lets another caller hold by this entry. Nobody joins a reader that has been an exclusive holder. */
+  /** Whether the mode lets another caller share this entry. A downgraded entry is never shared. */
   #mayJoin(entry: HolderEntry, isNew = false): boolean {
     const { mode } = this.target.spec;
     return !this.#closed && entry.mode === mode && this.#sharing.mayJoin(entry, isNew);
   }
 
-  /** Lets callers join what is held, and asks for the lock for those who may not. */
+  /** Admits waiting callers to held entries where possible, and starts an acquisition for the rest. */
   #pump(): void {
     for (const entry of this.#entries) this.#letIn(entry);
     const { first } = this.#waiters;
@@ -260,7 +282,7 @@ export class Cohort implements Granter {
         },
       });
     } catch (error) {
-      // If it was given up, the callers that have come since get another attempt.
+      // If the acquisition was canceled, callers that have arrived since then get a new attempt instead of this error.
       if (!giveUp.signal.aborted) {
         for (const waiter of this.#waiters.takeAll()) waiter.reject(error);
       }
@@ -269,7 +291,7 @@ export class Cohort implements Granter {
     if (!grant) this.#expire(acquiring.attempt);
     if (grant) {
       const entry = this.#enter(target, grant);
-      // The first may have given up meanwhile, and the next may want another number of permits.
+      // The first caller may have given up meanwhile, and the next one may want a different number of permits.
       const first = this.#waiters.first?.weight === weight ? this.#waiters.take() : undefined;
       first?.resolve(entry.give(this, first, grant.how));
       if (first) this.#letIn(entry, true);
@@ -288,7 +310,7 @@ export class Cohort implements Granter {
       target,
       grant,
       (reason) => this.#lost(entry, reason),
-      // All of them look at one view.
+      // All entries and the acquisition share one watch.
       () => this.#acquiring !== undefined || this.#entries.size > 1,
     );
     this.#entries.add(entry);
@@ -310,14 +332,14 @@ export class Cohort implements Granter {
   }
 
   #lost(entry: HolderEntry, reason: string): void {
-    // Before its callers hear of it: they may ask for the lock again at once.
+    // Delete the entry before notifying its callers, because they may request the lock again immediately.
     this.#entries.delete(entry);
     entry.lost(reason);
     this.#pump();
     this.#expire(entry.attempt);
   }
 
-  /** Removes the entry later, if its session is lost before it has left the record. */
+  /** Schedules the removal of an entry that may remain in the record because its session was lost. */
   #expire(attempt: Attempt | undefined): void {
     if (!mayRemain(attempt)) return;
     const { signal } = this.#closing;

@@ -11,10 +11,13 @@ import type { LeaseView } from '../../kube/lease/lease-view.ts';
 
 export type { Attempt };
 
-/** How many held locks a process watches. A watch takes memory in the API server, and saves a conflict. */
+/**
+ * The maximum number of held locks that a process watches. A watch costs memory in the API server, but avoids a
+ * conflict on release.
+ */
 export const MOST_HOLD_WATCHES = 100;
 
-/** What the locks of one namespace share. */
+/** The dependencies and state shared by all locks of one namespace. */
 export interface LockContext {
   readonly api: LeaseApi;
   readonly parts: Parts;
@@ -24,22 +27,22 @@ export interface LockContext {
   readonly holdWatches: { left: number };
   readonly works: Works;
   readonly status: StatusReader;
-  /** Deadlocks that a warning was given of. */
+  /** The deadlocks that have already been reported. */
   readonly toldDeadlocks: Set<string>;
 }
 
 export interface HoldSpec {
   readonly mode: Mode;
-  /** Of a semaphore: so many permits, of so many. Each caller says how many it wants. */
+  /** For a semaphore: the number of permits to take (`weight`, set per caller) out of the total (`of`). */
   readonly weight?: number;
   readonly of?: number;
-  /** Seconds for which it stays taken after the death of this process. */
+  /** How long the lock stays taken after this process dies, in seconds. */
   readonly lockDelay?: number | undefined;
-  /** What else its entry says: `key=value` pairs, parted by single spaces. */
+  /** Additional fields of the entry: `key=value` pairs, separated by single spaces. */
   readonly more?: string;
 }
 
-/** One lock as this process sees it, and wants to hold it. */
+/** One lock: its name, the mode in which this process wants it, and the cached view of its record. */
 export interface LockTarget {
   readonly context: LockContext;
   readonly name: LeaseName;
@@ -47,10 +50,10 @@ export interface LockTarget {
   readonly view: LeaseView;
 }
 
-/** The answer to an attempt that succeeded: the record names it as a holder. */
+/** The result of a successful attempt: the record lists the attempt as a holder. */
 export interface Grant {
   readonly attempt: Attempt;
-  /** The resourceVersion that the fencing token is made of. */
+  /** The resourceVersion from which the fencing token is derived. */
   readonly version: bigint;
   readonly how: 'created' | 'granted';
 }

@@ -18,14 +18,15 @@ import type { Cohort } from './cohort.ts';
 import type { LockContext, LockTarget } from './context.ts';
 import type { KeptHolds } from './until-held.ts';
 
-/** If only a warning is wanted, the time between two looks doubles up to this number of ttls. */
+/** If deadlocks are only reported, the interval between scans doubles up to this many TTLs. */
 const MOST_REST_TTLS = 16;
-/** Deadlocks of which a warning was given are forgotten when there are more. */
+/** The set of reported deadlocks is cleared when it reaches this size. */
 const MOST_TOLD = 1_000;
 
 /**
- * Watches a wait whose caller holds other locks. It tells other processes of the wait, and looks for a deadlock as long as
- * the wait lasts. It warns of a deadlock once, and ends the wait if the caller wants that and the deadlock is proven.
+ * Monitors a wait whose caller holds other locks. Publishes the wait to other processes, and scans for a deadlock for
+ * as long as the wait lasts. Reports a deadlock once. Fails the wait if the caller has opted in and the deadlock is
+ * proven.
  */
 export function watchDeadlocks(
   cohort: Cohort,
@@ -39,17 +40,17 @@ export function watchDeadlocks(
   const mayYield = kept.some(({ kind }) => kind === 'yields');
   const ttls = kept.flatMap(({ holds }) => holds.map(({ attempt }) => attempt?.session.ttl ?? 1));
   const ttl = Math.max(1, ...ttls) * 1_000;
-  // By then, others have told of their waits.
+  // Delay the first scan until other processes have published their waits.
   let rest = mayYield ? ttl / 3 : ttl;
-  /** For a possible deadlock. */
+  /** Evidence of a possible deadlock, which is only reported. */
   let evidence: Evidence | undefined;
-  /** For a deadlock for which this wait has to end. */
+  /** Evidence of a deadlock that must be resolved by failing this wait. */
   let proof: Evidence | undefined;
   let isOver = false;
   let cancelLook = (): void => undefined;
 
   const look = async (): Promise<void> => {
-    // All holds have been released: nobody waits for this wait any more.
+    // The caller has released all its holds, so this wait blocks no other process.
     if (!kept.some(({ holds }) => holds.some(({ attempt }) => attempt))) return;
     const seen = await lookAround(context, name.lease);
     if (isOver) return;
@@ -86,7 +87,7 @@ export function watchDeadlocks(
   };
 }
 
-/** Tells of the wait by the session of each hold: processes that wait for such a hold look there. */
+/** Publishes the wait on the session of each hold, where processes that wait for that hold will read it. */
 function tell(cohort: Cohort, { kind, holds }: KeptHolds) {
   const { context, name } = cohort.target;
   const sessions = new Set(holds.flatMap(({ attempt }) => attempt?.session ?? []));
@@ -103,7 +104,7 @@ function tell(cohort: Cohort, { kind, holds }: KeptHolds) {
   });
 }
 
-/** Warns once of each deadlock, even if several waits of this process are part of it. */
+/** Reports each deadlock once, even if several waits of this process are part of it. */
 function warn({ context, name }: LockTarget, cycle: Cycle): void {
   const { toldDeadlocks: told } = context;
   const waits = cycle.map(({ wait }) => `${wait.session} ${wait.behind}`);
@@ -126,14 +127,14 @@ function deadlock(name: LeaseName, cycle: Cycle): LeaseholdError {
   );
 }
 
-/** Longer circles are found by `leasehold ls` only. */
+/** Limits of one scan. Longer cycles are found only by `leasehold ls`. */
 const MOST_LOCKS = 16;
 const MOST_SESSIONS = 64;
 
-/** The locks, and the waits for them, that one lock leads to. */
+/** The result of one scan: the locks and waits that are reachable from one lock. */
 interface Surroundings {
   readonly locks: readonly ContendedLock[];
-  /** Those of other processes as they last told them; those of this process as they are. */
+  /** The waits that other processes last published, and the current waits of this process. */
   readonly waits: readonly HeldUp[];
   /** The `renewTime` of each living session of other processes. */
   readonly renewals: ReadonlyMap<string, string>;
@@ -141,7 +142,10 @@ interface Surroundings {
   readonly own: ReadonlySet<string>;
 }
 
-/** Reads who holds a lock, for what the holders wait, who holds that, and so on. Sends one GET for each Lease. */
+/**
+ * Reads the holders of a lock, the locks that they wait for, the holders of those, and so on. Sends one GET for each
+ * Lease.
+ */
 async function lookAround(context: LockContext, first: string): Promise<Surroundings> {
   const { api, sessions, deaths } = context;
   const { namespace } = api;
@@ -168,7 +172,8 @@ async function lookAround(context: LockContext, first: string): Promise<Surround
     if (!record) continue;
     records.set(lease, record);
     const { holders, queue } = record;
-    // If several may hold, also the waiters: a dead one does not stop others for long.
+    // If the lock can have several holders, read the waiters' sessions too, because a dead waiter does not block others
+    // for long.
     const isAlone = holders.every(({ mode }) => mode === 'exclusive');
     for (const entry of isAlone ? holders : [...holders, ...queue]) {
       const { session } = entry;
@@ -217,9 +222,10 @@ async function lookAround(context: LockContext, first: string): Promise<Surround
 }
 
 /**
- * A session prepares a renewal when its last one is stored. The first new one may have been stored while the
- * first look went on, so the second one was stored after that look, and the third one prepared after it: what
- * is told before the look and by the third one was true at the end of it.
+ * The number of new renewals needed to prove a wait. A session prepares a renewal only after the previous one is
+ * stored. The first new renewal may have been stored during the first scan, so the second was stored after that scan,
+ * and the third was prepared after it. A wait that is published both before the scan and in the third renewal therefore
+ * existed at the end of the scan.
  */
 const RENEWALS = 3;
 
@@ -228,7 +234,7 @@ type Seen = Pick<Surroundings, 'locks' | 'waits'>;
 interface Evidence {
   readonly looks: number;
   readonly lasting: Surroundings;
-  /** How many renewals of each session of other processes were seen since the first look. */
+  /** For each session of another process, the number of renewals seen since the first scan. */
   readonly renewed: ReadonlyMap<string, number>;
 }
 
@@ -239,7 +245,7 @@ function together({ looks, lasting: before, renewed }: Evidence, seen: Surroundi
   });
   const locks = seen.locks.flatMap((lock) => {
     const had = before.locks.find((one) => one.lease === lock.lease);
-    // If the number of permits was changed, others may hold together.
+    // Drop a semaphore that was resized between scans, because a different set of entries may now hold it together.
     return had && isSameResizing(had.resized, lock.resized) ? both(had, lock) : [];
   });
   const waits = seen.waits.flatMap((wait) => {
@@ -249,7 +255,10 @@ function together({ looks, lasting: before, renewed }: Evidence, seen: Surroundi
   return { looks: looks + 1, lasting: { ...seen, locks, waits }, renewed: new Map(renewals) };
 }
 
-/** What was there, all of it together, at the end of the first look, as far as the others have told since. */
+/**
+ * The entries and waits that are proven, by later renewals, to have existed simultaneously at the end of the first
+ * scan.
+ */
 function provenBy({ lasting: { locks, waits, own }, renewed }: Evidence): Seen {
   const isProven = ({ session }: { readonly session: string }): boolean =>
     own.has(session) || (renewed.get(session) ?? 0) >= RENEWALS;
@@ -263,7 +272,7 @@ function provenBy({ lasting: { locks, waits, own }, renewed }: Evidence): Seen {
   };
 }
 
-/** Adds a look to the evidence. If nothing can be found in it any more, the look begins new evidence. */
+/** Adds a scan to the evidence. If the combined evidence no longer contains a cycle, starts over from this scan. */
 function follow(
   before: Evidence | undefined,
   seen: Surroundings,
@@ -274,7 +283,7 @@ function follow(
   return find(seen) ? { looks: 1, lasting: seen, renewed: new Map() } : undefined;
 }
 
-/** A cycle with a wait of this process in it, whether or not it is proven. */
+/** Finds a cycle that contains a wait of this process, whether or not the cycle is proven. */
 function cycleOf({ locks, waits }: Seen, isOwn: (wait: HeldUp) => boolean): Cycle | undefined {
   const graph = new WaitGraph(locks, waits);
   for (const wait of waits.filter(isOwn)) {
@@ -285,9 +294,9 @@ function cycleOf({ locks, waits }: Seen, isOwn: (wait: HeldUp) => boolean): Cycl
 }
 
 /**
- * The cycle for which a wait of one's own has to be refused: one of waits during which holds are kept for
- * certain, and in which, of those that may be refused, it is the last in an order that everybody sees alike. So
- * of each cycle one is refused, if one may be.
+ * Finds a cycle that must be resolved by failing a wait of this process. Only waits that are certain to keep their
+ * holds count. Among the waits of the cycle that may fail, ours must be the last in an order on which all processes
+ * agree. So exactly one wait per cycle fails, if any has opted in.
  */
 function refusalOf({ locks, waits }: Seen, isOwn: (wait: HeldUp) => boolean): Cycle | undefined {
   for (const wait of waits.filter((one) => one.kind === 'yields' && isOwn(one))) {
@@ -323,7 +332,7 @@ function isSame(a: HeldUp, b: HeldUp): boolean {
   );
 }
 
-/** Above 0 if `a` is refused rather than `b`: by what all of them read in the records. */
+/** Positive if `a` should fail rather than `b`. Uses only data from the records, so that all processes agree. */
 function compare(locks: readonly ContendedLock[], a: HeldUp, b: HeldUp): number {
   const [seenA, seenB] = [seenOf(locks, a), seenOf(locks, b)];
   if (seenA !== seenB) return seenA > seenB ? 1 : -1;

@@ -10,8 +10,9 @@ export function isDisputed({ spec, context }: LockTarget, record: LockRecord): b
 }
 
 /**
- * Reads the sessions of those entries. If such a process is dead, its entry is a leftover, as of the time before an update,
- * and the caller can wait until it expires. The record is read again, too, as the entry may have gone meanwhile.
+ * Throws `PERMITS_DISAGREE` if a conflicting entry belongs to a live session. The entry of a dead process, for example
+ * from before a rolling update, is ignored, because the caller can wait until it expires. The record is read again
+ * before throwing, because the entry may have been removed meanwhile.
  */
 export async function checkUndisputed(
   { spec, context, name, view }: LockTarget,

@@ -14,7 +14,7 @@ export interface HeldAll<N extends string = string> extends AsyncDisposable {
   readonly validFor: number;
   /** Aborts when one of the locks is lost or the client closes: see {@link Held.signal}. */
   readonly signal: AbortSignal;
-  /** Aborts when somebody asks for one of the locks: see {@link Held.releaseRequested}. */
+  /** Aborts when the release of one of the locks is requested: see {@link Held.releaseRequested}. */
   readonly releaseRequested: AbortSignal;
   /** Releases all of them, the last one first, as {@link Held.release}. */
   release(): Promise<void>;
@@ -22,13 +22,13 @@ export interface HeldAll<N extends string = string> extends AsyncDisposable {
 
 export class HoldAll<N extends string> implements HeldAll<N> {
   readonly fences: Readonly<Record<N, bigint>>;
-  /** In the order in which they were acquired. */
+  /** The holds, in the order in which they were acquired. */
   readonly holds: readonly Held[];
   #linked: ReturnType<typeof linked> | undefined;
   #requests: ReturnType<typeof linked> | undefined;
   #releasing: Promise<void> | undefined;
 
-  /** @param byName - some under several names */
+  /** @param byName - the hold for each name; several names may map to the same hold */
   constructor(holds: readonly Held[], byName: ReadonlyMap<N, Held>) {
     this.holds = holds;
     const fences = Object.create(null) as Record<N, bigint>;
@@ -65,7 +65,10 @@ export class HoldAll<N extends string> implements HeldAll<N> {
   }
 }
 
-/** All at once, the last one first: a process that waits for several of them should not get the first and wait on. */
+/**
+ * Releases all holds concurrently, starting with the last. Otherwise a process that waits for several of them would get
+ * the first and then block on the next.
+ */
 export async function releaseAll(holds: readonly Held[]): Promise<void> {
   await Promise.all([...holds].reverse().map((held) => held.release()));
 }

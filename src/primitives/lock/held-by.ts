@@ -4,24 +4,30 @@ import { recordIn, type LockRecord } from '../../protocol/record.ts';
 import type { LockTarget } from './context.ts';
 import type { Hold } from './held.ts';
 
-/** How long a wait lasts until the log names the holder. */
+/** After waiting this long, a waiter logs who holds the lock. */
 const PATIENCE_MS = 5_000;
-/** A living process renews its session every third of a ttl. If it was not seen to for this part of one, it seems dead. */
+/**
+ * A holder seems dead if no renewal was seen for this fraction of its TTL. A live process renews every third of the
+ * TTL.
+ */
 const SEEMS_DEAD = 0.5;
 const THIS_PROCESS = 'another call of this process';
 
-/** The same as {@link heldBy}, of a hold of this process. */
+/** Like {@link heldBy}, for a hold of this process. */
 export function heldHere({ acquiredAt, entry }: Hold): string {
   return `held by ${THIS_PROCESS} for ${spanText(entry.clock.now() - acquiredAt)}`;
 }
 
-/** Who holds the lock, and for how long, as far as this process knows without a request. */
+/** Describes who holds the lock and for how long, from cached state only. */
 export function heldBy(target: LockTarget): string | undefined {
   const record = recordIn(target.view.state()?.lease);
   return record && holderIn(record, target);
 }
 
-/** One that seems dead keeps others waiting; otherwise it is the one that came first. */
+/**
+ * Describes a holder that seems dead, because that one blocks the waiters. If there is none, describes the oldest
+ * holder.
+ */
 function holderIn({ holders }: LockRecord, { context }: LockTarget): string | undefined {
   const { deaths, sessions, parts } = context;
   const silent = holders.find((entry) => seemsDead(entry, deaths.silenceOf(entry)));
@@ -39,7 +45,7 @@ function seemsDead({ ttl }: Entry, silence = 0): boolean {
   return silence >= ttl * 1_000 * SEEMS_DEAD;
 }
 
-/** Reports once that a wait takes long, and of each holder once that it seems dead. */
+/** Emits one event when a wait takes long, and one for each holder that seems dead. */
 export class LongWait {
   readonly #target: LockTarget;
   readonly #attempt: string;

@@ -8,7 +8,7 @@ import type { ProcessHold } from './process-hold.ts';
 const NOT_A_WRITE =
   'what is to be downgraded is no hold of a write: pass what write.acquire() resolved with';
 
-/** Stands for the work under a hold that is not one of `run`. */
+/** Placeholder for the work under a hold that was not acquired by `run`, and so cannot be tracked. */
 const UNKNOWN_WORK: Promise<unknown> = Promise.resolve();
 
 /** A lock that this process holds, until it is released or lost. */
@@ -30,43 +30,52 @@ export interface Held extends AsyncDisposable {
    */
   readonly signal: AbortSignal;
   /**
-   * Aborts when somebody asks for the lock, by `requestRelease` or `leasehold release --ask`. The holder decides
-   * whether to release it. The reason is a {@link LeaseholdError} `ABORTED` with the text of the request.
+   * Aborts when a release is requested with `requestRelease` or `leasehold release --ask`. The holder decides whether
+   * to release the lock. The reason is a {@link LeaseholdError} `ABORTED` with the text of the request.
    */
   readonly releaseRequested: AbortSignal;
   /**
-   * Releases the lock and grants it to the next waiter. Resolves when the API server has confirmed or finally refused
-   * that, or when the session has ended. Never rejects. A second call does nothing.
+   * Releases the lock and grants it to the next waiter. Resolves when the API server has confirmed or permanently
+   * rejected the release, or when the session has ended. Never rejects. A second call does nothing.
    */
   release(): Promise<void>;
 }
 
-/** Lets a hold end after so many milliseconds. A reentrant call shares the outer hold and its end. */
+/** Makes a hold expire after `atMost` milliseconds. A reentrant call shares the outer hold and its expiry. */
 export function heldAtMost<H extends Held | undefined>(held: H, atMost: number | undefined): H {
   if (atMost !== undefined && held instanceof Hold) held.endAfter(atMost);
   return held;
 }
 
-/** Who gave a hold, and takes it back. */
+/** The object that granted a hold, and that handles its release. */
 export interface HoldOwner<S extends ProcessHold> {
   release(hold: Hold<S>): Promise<void>;
-  /** Resolves with the hold of a reader, or with undefined if it was lost. Missing if there are no exclusive holds. */
+  /**
+   * Resolves with the shared hold, or with undefined if the lock was lost. Absent if the owner grants no exclusive
+   * holds.
+   */
   downgrade?(hold: Hold<S>): Promise<Hold<S> | undefined>;
 }
 
-/** What one caller has of a lock, by an entry of its process. The signals are made when first asked for, as most are not. */
+/**
+ * One caller's hold on a lock, backed by an entry of its process. The signals are created lazily, because most callers
+ * never read them.
+ */
 export class Hold<S extends ProcessHold = ProcessHold> implements Held {
   readonly name: string;
   readonly fence: bigint;
   readonly acquiredAt: number;
-  /** Until when a program relies on it that hears of a loss only later, by the clock of this process. */
+  /**
+   * Until when another program, such as a sidecar client, may rely on this hold without learning of a loss. On the
+   * clock of this process.
+   */
   promisedUntil = -Infinity;
   readonly #entry: S;
   readonly #owner: HoldOwner<S>;
   readonly #isExclusive: boolean;
   #state: 'held' | 'released' | 'lost' = 'held';
   #loss: LeaseholdError | undefined;
-  /** When it ends at the latest, by the clock of this process. */
+  /** When the hold expires because of `atMost`, on the clock of this process. */
   #until = Infinity;
   #cancelEnd: () => void = () => undefined;
   #controller: AbortController | undefined;
@@ -75,7 +84,7 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
   #work = UNKNOWN_WORK;
   #workState: 'unknown' | 'running' | 'over' = 'unknown';
   #leaveWork: () => void = () => undefined;
-  /** The async context of the work under it. */
+  /** The async context of the work that runs under this hold. */
   #context: AsyncResource | undefined;
 
   constructor(entry: S, owner: HoldOwner<S>) {
@@ -91,13 +100,13 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
     return this.#entry;
   }
 
-  /** The lock server that has granted it; undefined if the lock is a Lease. */
+  /** The lock server that granted the hold. Undefined if the lock is a Lease. */
   get server(): string | undefined {
     return this.#entry.server;
   }
 
   get valid(): boolean {
-    // The timer may be late.
+    // Check the expiry here too, because its timer may fire late.
     if (this.#now >= this.#until) this.#expire();
     return this.#state === 'held' && this.#entry.valid && this.#isHeld();
   }
@@ -119,12 +128,12 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
     return this.#request.signal;
   }
 
-  /** Whether {@link releaseRequested} has aborted. That signal costs memory from when it is first read. */
+  /** Whether {@link releaseRequested} has aborted. Does not create that signal, which saves memory. */
   get isAskedFor(): boolean {
     return this.#request?.signal.aborted ?? this.#entry.isAskedFor;
   }
 
-  /** The attempt by which the record names it; undefined after a release or a loss. */
+  /** The attempt under which the record lists this hold. Undefined after a release or a loss. */
   get attempt(): Attempt | undefined {
     return this.#state === 'held' ? this.#entry.attempt : undefined;
   }
@@ -133,7 +142,10 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
     return this.#loss;
   }
 
-  /** Whether it was that of a `run` whose work has ended. What works under others may go on after their release. */
+  /**
+   * Whether this hold belongs to a `run` whose work has ended. Work under a hold from `acquire` may continue after the
+   * release.
+   */
   get isWorkOver(): boolean {
     return this.#workState === 'over';
   }
@@ -143,12 +155,15 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
     return this.#workState === 'running';
   }
 
-  /** Whether another program works under it, such as a client of the sidecar. This process cannot see that work end. */
+  /**
+   * Whether another program, such as a sidecar client, works under this hold. This process cannot see when that work
+   * ends.
+   */
   get isDelegated(): boolean {
     return this.promisedUntil > -Infinity;
   }
 
-  /** Ends the hold after so many milliseconds, whatever its work does. */
+  /** Makes the hold expire after `atMost` milliseconds, even if its work is still running. */
   endAfter(atMost: number): void {
     if (this.#state !== 'held') return;
     this.#until = this.#now + atMost;
@@ -159,7 +174,7 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
 
   release(): Promise<void> {
     if (this.#state === 'held') this.#end('released');
-    // The context of the work may keep that of earlier work, and so on.
+    // Drop the async context. It may reference the context of earlier work, which would leak memory.
     this.#context = undefined;
     this.#releasing ??= this.#owner.release(this);
     return this.#releasing;
@@ -169,7 +184,7 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
     return this.release();
   }
 
-  /** See `ReadWriteLock.downgrade`: from here on this hold is over, and its release does nothing. */
+  /** See `ReadWriteLock.downgrade`. This hold ends with the call, and releasing it afterwards does nothing. */
   async downgrade(): Promise<Held> {
     const isWriting = this.valid;
     if (!this.#isExclusive || !this.#owner.downgrade) throw invalid(NOT_A_WRITE);
@@ -182,37 +197,37 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
     if (!reading) {
       throw new LeaseholdError('LOST', `lock ${this.name} was lost while it was downgraded`);
     }
-    // The same work runs under both.
+    // The work of the exclusive hold continues under the shared hold.
     reading.occupy(this.#work, this.#leaveWork);
     if (this.#until < Infinity) reading.endAfter(Math.max(0, this.#until - this.#now));
     return reading;
   }
 
-  /** This work runs under the hold: others must not have the lock before it has ended. */
+  /** Registers the work that runs under this hold. `close` does not release the lock before that work has ended. */
   occupy(work: Promise<unknown>, leaveWork = leavingWork()): void {
     if (work !== UNKNOWN_WORK) {
       const over = (): void => void (this.#workState = 'over');
       this.#workState = 'running';
       this.#work = work.then(over, over);
     }
-    // Listeners of the signal are part of the work, too: they may close the client.
+    // Abort listeners run in the async context of the work, because they may close the client.
     this.#context = new AsyncResource('leasehold');
     this.#leaveWork = leaveWork;
   }
 
-  /** Runs a task in the async context of the work under it, if there is any. */
+  /** Runs a task in the async context of this hold's work, if there is any work. */
   inWork(task: () => void): void {
     if (this.#context) this.#context.runInAsyncScope(task);
     else task();
   }
 
-  /** Asks the work to stop, by the signal, and releases the hold when the work has ended. */
+  /** Aborts the signal to stop the work, and releases the hold when the work has ended. */
   async close(reason: LeaseholdError): Promise<void> {
-    // What a downgrade has made of it is asked instead.
+    // Nothing to do for a hold that has ended. After a downgrade, the shared hold is closed instead.
     if (this.#state !== 'held') return;
     this.#controller ??= new AbortController();
     this.#abort(reason);
-    // The work may begin only now, if the lock was granted a moment ago.
+    // Loop, because the work may be registered only now if the lock was granted a moment ago.
     for (let ended; ended !== this.#work;) {
       ended = this.#work;
       await ended;
@@ -233,7 +248,7 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
     this.#leaveWork();
   }
 
-  /** The lock goes to the next waiter at once, as if the work had ended. */
+  /** Ends the hold because of `atMost`. The lock goes to the next waiter immediately, as if the work had ended. */
   #expire(): void {
     if (this.#state !== 'held') return;
     this.#end('lost');
@@ -266,7 +281,7 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
     this.inWork(() => this.#controller?.abort(reason));
   }
 
-  /** Asked again, because `#entry.valid` may find out that the session is lost, and end this hold. */
+  /** Rechecks the state, because reading `#entry.valid` may detect that the session is lost and end this hold. */
   #isHeld(): boolean {
     return this.#state === 'held';
   }

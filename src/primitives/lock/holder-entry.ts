@@ -9,11 +9,14 @@ import { downgrade, retell } from './own-entry.ts';
 import { ProcessHold, type Loss } from './process-hold.ts';
 import { release } from './release.ts';
 
-/** After this time the process watches the record, so that a release knows who waits. */
+/** After holding the lock for this long, the process watches the record, so that a release knows the current queue. */
 const WATCH_AFTER_MS = 1_000;
-/** The supervisor is not told of a hold that is shorter, nor more often of a busy queue. */
+/**
+ * The delay before the record is sent to the supervisor. It skips short holds, and limits the update rate for a busy
+ * queue.
+ */
 const SEEN_AFTER_MS = 100;
-/** After so many handovers in a row the process looks whether other processes wait. */
+/** After this many consecutive local handovers, the process checks whether other processes are waiting. */
 const TURNS_IN_A_ROW = 16n;
 const VERIFY_RETRY_MS = 1_000;
 const MOST_TURNS = 65_535n;
@@ -21,8 +24,8 @@ const FENCE_SCALE = 65_536n;
 const REMOVED = 'the record no longer names it as a holder: somebody deleted or edited the Lease';
 
 /**
- * An entry of this process in the record that holds the lock. One caller or several hold by it, see `Cohort`. It ends
- * by {@link release}, or is lost: with the session, or when the record no longer names it.
+ * A holder entry of this process in the lock record. One or more callers hold the lock through it, see `Cohort`. It
+ * ends with {@link release}, or is lost when the session is lost or the record no longer lists it.
  */
 export class HolderEntry extends ProcessHold {
   readonly #target: LockTarget;
@@ -42,12 +45,12 @@ export class HolderEntry extends ProcessHold {
   #seenInVersion: bigint;
   /** Set while a read verifies that the entry is gone; cancels the retry of that read. */
   #cancelVerify: (() => void) | undefined;
-  /** Callers that have lost it, and may still work. */
+  /** Holds that were lost with this entry, and whose work may still be running. */
   #losers: Set<Hold> | undefined;
-  /** Up to this turn the lock is handed over without a look at who waits. */
+  /** Until this turn, the lock is handed over locally without checking the queue. */
   #lookAt = TURNS_IN_A_ROW + 1n;
 
-  /** @param isWatchNeeded - whether others in this process need the watch of the record */
+  /** @param isWatchNeeded - whether other code in this process needs the watch on the record */
   constructor(
     target: LockTarget,
     grant: Grant,
@@ -67,9 +70,10 @@ export class HolderEntry extends ProcessHold {
     const lost = grant.attempt.session.signal;
     lost.addEventListener('abort', this.#sessionLost, { once: true });
     grant.attempt.onChallenge = () => void this.#lookAgain();
-    // The session may have been lost before: then there is no event any more.
+    // If the session is already lost, its signal fires no event.
     if (lost.aborted) soon(this.#sessionLost);
-    // The watch may have told of a later change, such as a release by force, before the answer with the grant came.
+    // The watch may have delivered a later change, such as a forced release, before the response with the grant
+    // arrived.
     soon(this.#look);
     this.#cancelWatch = this.clock.schedule(WATCH_AFTER_MS, () => this.#watch());
     this.#seen();
@@ -83,7 +87,7 @@ export class HolderEntry extends ProcessHold {
     return this.#grant.attempt.id;
   }
 
-  /** As asked for, and `shared` after a downgrade. */
+  /** The requested mode, or `shared` after a downgrade. */
   get mode(): Mode {
     return this.#mode;
   }
@@ -96,18 +100,22 @@ export class HolderEntry extends ProcessHold {
     return this.#grant.attempt.session.validUntil;
   }
 
-  /** Whether more callers may hold by it: not if others have asked for the lock, nor without fencing tokens. */
+  /**
+   * Whether more callers may use this entry. False once a release has been requested or its fencing tokens are used up.
+   */
   get isOpen(): boolean {
     return this.valid && this.#turns < MOST_TURNS && !this.isAskedFor;
   }
 
-  /** Whether the next caller may have it: 16 times in a row, and then as long as no other process waits. */
+  /**
+   * Whether the next local caller may take over: 16 times in a row, and after that only while no other process waits.
+   */
   get mayBeHandedOver(): boolean {
     if (this.#turns < this.#lookAt) return true;
     const { othersWait } = this;
     if (othersWait === undefined) {
       this.#watch();
-      // If the watch cannot tell, a release finds out.
+      // The queue is unknown. Allow 16 more turns for the watch to sync, and then release the lock.
       return this.#turns < this.#lookAt + TURNS_IN_A_ROW;
     }
     if (!othersWait) this.#lookAt = this.#turns + TURNS_IN_A_ROW;
@@ -120,7 +128,7 @@ export class HolderEntry extends ProcessHold {
     return fence;
   }
 
-  /** The record shows the metadata of the first hold, if that holds for long. */
+  /** Writes the metadata of the first hold to the record, if that hold lasts longer than a second. */
   tell(): void {
     if (this.holds.size === 0) return;
     const [data] = this.holds.values();
@@ -133,7 +141,7 @@ export class HolderEntry extends ProcessHold {
     void inBackground(this.clock, () => retell(this.#target, this.id, data, signal));
   }
 
-  /** Follows the record while held, within the limit of watches for held locks. */
+  /** Watches the record while the lock is held, within the limit on watches for held locks. */
   #watch(): void {
     this.#cancelWatch();
     if (this.#isOver() || this.#ownsWatch) return;
@@ -143,20 +151,21 @@ export class HolderEntry extends ProcessHold {
       this.#ownsWatch = true;
       this.#target.view.startWatch();
     } else if (!this.#isWatchNeeded()) {
-      // This ends the watch that the wait needed: a thousand waits must not leave a thousand watches.
+      // The limit is reached, so stop the watch that was started for waiting. Otherwise each wait would leave a watch
+      // open.
       this.#target.view.stopWatch();
       this.#grant.attempt.session.seen(this.id, undefined);
     }
   }
 
-  /** Whether other processes wait in the queue; undefined if only a request could tell. */
+  /** Whether other processes wait in the queue. Undefined if that cannot be known without a request. */
   get othersWait(): boolean | undefined {
     const { view } = this.#target;
     if (!view.synced) return undefined;
     return view.mentions(`"${QUEUE_PREFIX}`);
   }
 
-  /** The same, by a record that is up to a second old. */
+  /** Like {@link othersWait}, but accepts a cached record that is up to a second old. */
   get othersWaitedLately(): boolean | undefined {
     const { view } = this.#target;
     const isOld = !view.synced && this.clock.now() - this.#since >= WATCH_AFTER_MS;
@@ -170,19 +179,20 @@ export class HolderEntry extends ProcessHold {
   }
 
   override lost(reason: string, loss?: Loss): void {
-    // Before they hear of it: they may release it at once.
+    // Record the holds before notifying their callers, which may release them immediately.
     this.#losers = new Set(this.holds.keys());
     super.lost(reason, loss);
   }
 
-  /** The work of a caller that has lost it has ended. After the last one the entry leaves the record. */
+  /** Called when the work under a lost hold has ended. After the last such hold, removes the entry from the record. */
   async abandon(hold: Hold): Promise<void> {
     if (this.#losers?.delete(hold) && this.#losers.size === 0) await this.takeOut();
   }
 
   /**
-   * Takes the entry out of the record if its session was deleted, as others would wait for it for a ttl. Nobody may work
-   * under it any more. With a lock-delay it stays: its holder did not end in order.
+   * Removes the entry from the record if its session was deleted, because other processes would otherwise wait a full
+   * TTL. All work under the entry must have ended. An entry with a lock-delay is kept, because its holder did not end
+   * cleanly.
    */
   async takeOut(): Promise<void> {
     const { attempt } = this.#grant;
@@ -190,10 +200,10 @@ export class HolderEntry extends ProcessHold {
     if (isLeft && !this.#target.spec.lockDelay) await release(this.#target, attempt);
   }
 
-  /** Makes of an exclusive entry one that shares; see {@link downgrade}. Resolves with false if it was lost. */
+  /** Converts an exclusive entry to a shared one; see {@link downgrade}. Resolves with false if the entry was lost. */
   async downgrade(): Promise<boolean> {
     const isShared = await downgrade(this.#target, this.#grant.attempt);
-    // Checked after the answer: the process may have been paused while the answer was on its way.
+    // Check validity after the response, because the process may have been paused during the request.
     if (!isShared || !this.valid) return false;
     this.#mode = 'shared';
     return true;
@@ -241,23 +251,23 @@ export class HolderEntry extends ProcessHold {
     this.askedFor(view.state()?.lease?.metadata.annotations?.[RELEASE_PREFIX + this.id] ?? '');
   }
 
-  /** Tells the supervisor of the record: if this process dies, it settles the record as it was last seen. */
+  /** Sends the record to the supervisor, which uses this copy to release the lock if this process dies. */
   #seen(): void {
     const { view } = this.#target;
     const { session } = this.#grant.attempt;
     if (!session.tellsWhatIsSeen) return;
     this.#cancelSeen ??= this.clock.schedule(SEEN_AFTER_MS, () => {
       this.#cancelSeen = undefined;
-      // Without a watch it may be outdated, and the supervisor would need one more request to find out.
+      // Without a synced watch the copy may be stale, which would cost the supervisor an extra request.
       if (view.synced) session.seen(this.id, view.state()?.lease);
     });
   }
 
-  /** Reads the record: without a watch, the process would not notice that somebody has removed the entry. */
+  /** Reads the record. Without a watch, the process would not otherwise notice that its entry was removed. */
   async #lookAgain(): Promise<void> {
     if (this.#isOver()) return;
     await this.#target.view.read();
-    // If the view knew that state already, it does not call its listeners.
+    // Check explicitly, because the view does not call its listeners if the state is unchanged.
     this.#look();
   }
 
@@ -289,7 +299,7 @@ export class HolderEntry extends ProcessHold {
     this.#ownsWatch = false;
   }
 
-  /** A call, not a property: the compiler takes what a property said before for lasting. */
+  /** A method, because TypeScript keeps a getter narrowed even after its value may have changed. */
   #isOver(): boolean {
     return this.#grant.attempt.state !== 'current';
   }

@@ -1,7 +1,7 @@
 import type { Held } from './held.ts';
 import type { Caller } from './until-held.ts';
 
-/** A caller that waits, with its neighbours in the queue. */
+/** A waiting caller: a node of the doubly linked queue. */
 export interface Waiter extends Caller {
   readonly resolve: (held: Held) => void;
   readonly reject: (error: unknown) => void;
@@ -9,7 +9,9 @@ export interface Waiter extends Caller {
   after?: Waiter | undefined;
 }
 
-/** The callers of this process that wait, in the order in which they came. Thousands may come and leave at any time. */
+/**
+ * A FIFO queue of the waiting callers of this process. A linked list, because thousands may join and leave at any time.
+ */
 export class LocalQueue {
   #first: Waiter | undefined;
   #last: Waiter | undefined;
@@ -25,7 +27,7 @@ export class LocalQueue {
     this.#last = waiter;
   }
 
-  /** Takes a waiter out. Returns false if it was not in the queue any more. */
+  /** Removes a waiter. Returns false if it was no longer in the queue. */
   leave(waiter: Waiter): boolean {
     const { before, after } = waiter;
     if (!before && this.#first !== waiter) return false;
@@ -33,7 +35,7 @@ export class LocalQueue {
     else this.#first = after;
     if (after) after.before = before;
     else this.#last = before;
-    // What their callbacks have captured must not live as long as this one.
+    // Clear the links, so that this waiter does not keep its neighbors and their callbacks in memory.
     waiter.before = undefined;
     waiter.after = undefined;
     return true;

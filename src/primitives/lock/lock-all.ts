@@ -56,7 +56,7 @@ export class LockAll<N extends string = string> {
 
   /**
    * @internal
-   * As {@link LockAll.run}, with the locks that `acquire` gets.
+   * Like {@link LockAll.run}, but gets the locks by calling `acquire`.
    */
   async runHolding<T>(
     acquire: () => Promise<HeldAll<N>>,
@@ -106,7 +106,7 @@ export class LockAll<N extends string = string> {
       // A caller that has given up does not wait for the releases.
       if (!isComplete) await unlessAborted(releaseAll(holds), options.signal);
     }
-    // All of them end together.
+    // Start `atMost` only now, so that all holds expire together.
     for (const held of holds) heldAtMost(held, limit);
     return this.#together(holds);
   }
@@ -119,7 +119,7 @@ export class LockAll<N extends string = string> {
     return Promise.all(locks.map(({ lock }) => lock.status(options)));
   }
 
-  /** Acquires them in their order: all, or it releases those that it has and fails. */
+  /** Acquires the locks in order. If one fails, releases those already acquired and throws. */
   async #acquireEach({ atMost, ...options }: AcquireOptions): Promise<readonly Held[]> {
     const limit = atMostOf(atMost);
     const timeout = limitOf(options.timeout);
@@ -136,7 +136,7 @@ export class LockAll<N extends string = string> {
       for (const held of holds) heldAtMost(held, limit);
       return holds;
     } catch (error) {
-      // Before the error, because the process may end after it.
+      // Release before throwing, because the process may exit after the error.
       if (holds.length > 0) await untilGivenBack(clock, releaseAll(holds));
       const lock = this.#locks[holds.length]?.lock;
       if (!lock || !isLeaseholdError(error, 'TIMEOUT')) throw error;
@@ -163,7 +163,7 @@ export class LockAll<N extends string = string> {
   }
 }
 
-/** Acquires the next lock; gives up if one of those that are held is lost. */
+/** Acquires the next lock. Gives up if one of the locks already held is lost. */
 async function acquireBeside(
   holds: readonly Held[],
   lock: Lock,

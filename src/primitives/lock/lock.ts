@@ -39,14 +39,14 @@ export interface AcquireOptions {
   readonly atMost?: Duration;
   /**
    * Who wants the lock and why, such as `{ change: 'CHG-4711' }`, for `leasehold describe`. At most 256 characters as
-   * JSON, in which a space counts as 6. When callers of one process hand the lock over, the metadata of the next one
-   * appears only if that holds for over a second, which costs one PUT.
+   * JSON, in which a space counts as 6. When the lock is handed over within a process, the next caller's metadata
+   * appears only if it holds the lock for over a second, which costs one PUT.
    */
   readonly metadata?: Metadata;
 }
 
 export interface ReleaseRequest {
-  /** Why, for the holder and its log: at most 256 characters. */
+  /** The reason for the request, shown to the holder and in its log. At most 256 characters. */
   readonly reason?: string;
 }
 
@@ -58,15 +58,15 @@ export type TryOptions = Pick<AcquireOptions, 'signal' | 'reentrant' | 'atMost' 
  */
 export class Lock {
   readonly name: string;
-  /** @internal The key of its holds in {@link inside}. */
+  /** @internal The key under which {@link enclosingHolds} stores a hold of this lock. */
   readonly place: string;
-  /** The same of its holds in the other mode. */
+  /** The key of a hold of the same lock in the other mode. */
   readonly #opposite: string;
   readonly #backend: LockBackend;
 
   /**
    * @internal
-   * @param where - tells it from all other locks of this process
+   * @param where - a string that is unique to this lock within the process
    */
   constructor(name: string, mode: Mode, backend: LockBackend, where: string) {
     this.name = name;
@@ -145,11 +145,11 @@ export class Lock {
   }
 
   /**
-   * Tells who holds the lock and who waits for it. The answer may be outdated when it arrives: show it, but decide by
-   * {@link Lock.tryAcquire}.
+   * Returns the holders and waiters of the lock. The result may already be outdated when it arrives: use it for
+   * display, and {@link Lock.tryAcquire} for decisions.
    *
-   * Sends one GET for the lock, and one for the session of each process that holds it or waits. Of a lock server it
-   * asks the server for the first.
+   * Sends one GET for the lock, and one for the session of each process that holds it or waits. For a lock on a lock
+   * server, a request to that server replaces the first GET.
    *
    * @example
    * ```ts
@@ -182,7 +182,10 @@ export class Lock {
     );
   }
 
-  /** Inside of a read, a write would wait for the end of that read, and the other way round. */
+  /**
+   * Throws for a write lock inside a read lock of the same name, or the reverse, because the call would wait for
+   * itself.
+   */
   #refuseDeadlock(around: ReadonlyMap<unknown, Held> | undefined): void {
     if (!around?.get(this.#opposite)?.valid) return;
     throw new LeaseholdError(
@@ -192,7 +195,7 @@ export class Lock {
   }
 }
 
-/** The hold of a reentrant call: as the outer one, but its release does nothing. */
+/** The hold of a reentrant call. It mirrors the outer hold, but releasing it does nothing. */
 function shared(outer: Held): Held {
   const release = (): Promise<void> => Promise.resolve();
   return {

@@ -12,7 +12,7 @@ import { Semaphore } from './semaphore.ts';
 import { removeDead } from './try-once.ts';
 import type { LockBackend } from './until-held.ts';
 
-/** How many have been made, which tells the locks of one client from those of another. */
+/** The number of `Locks` instances created. It distinguishes the locks of different clients in one process. */
 let made = 0;
 
 /** The locks of one process in one namespace. */
@@ -32,7 +32,7 @@ export class Locks {
     return new Lock(name.original, spec.mode, this.#backend(name, spec), where);
   }
 
-  /** These locks together, in the order of their Leases, which is the same for all programs. */
+  /** Combines locks, sorted by Lease name so that all programs acquire them in the same order. */
   lockAll<N extends string>(originals: readonly N[], lockDelay?: number): LockAll<N> {
     if (originals.length === 0) {
       throw invalid('lockAll needs the name of at least one lock');
@@ -47,7 +47,7 @@ export class Locks {
       };
       byLease.set(lease, { lock, names: [...others, name] });
     }
-    // Not by the rules of a language, which differ from machine to machine.
+    // Do not use `localeCompare`: locales differ between machines.
     const ordered = [...byLease].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, one]) => one);
     return new LockAll(names, ordered, this.#context);
   }
@@ -59,7 +59,7 @@ export class Locks {
     const workshop = { api, clock: parts.clock };
     const toSize = async (limit: number): Promise<void> => {
       this.#checkOpen();
-      // Again if somebody else has just changed it: the last one counts.
+      // Retry if the semaphore was resized concurrently: the last write wins.
       for (;;) {
         const shown = await findSemaphore(workshop, original, permits);
         if (!shown || (await resize(workshop, shown, limit)).kind !== 'changed') return;
@@ -98,10 +98,10 @@ export class Locks {
     };
   }
 
-  /** Finds or makes the cohort of a lock when it is used: one that is idle is dropped. */
+  /** Returns a function that finds or creates the lock's cohort on each use, because idle cohorts are dropped. */
   #cohortOf(name: LeaseName, spec: HoldSpec): () => Cohort {
     const { mode, of = 1, lockDelay = 0 } = spec;
-    // An entry has one lock-delay.
+    // The key includes the lock-delay, because callers with different lock-delays cannot share an entry.
     const key = `${mode} ${String(of)} ${String(lockDelay)} ${name.lease}`;
     return () => {
       const known = this.#cohorts.get(key);

@@ -1,18 +1,21 @@
 import type { LockTarget } from './context.ts';
 
-/** A far waiter leaves events unread for this time at most. */
+/** The longest time for which a waiter far back in the queue defers processing watch events. */
 export const MOST_REST_MS = 200;
 /** The shortest time that a handoff is assumed to take. */
 const SHORTEST_HANDOFF_MS = 2;
-/** Waiters up to this place in the queue look at every event. */
+/** Waiters up to this queue position process every watch event immediately. */
 export const NEAR = 2;
 
-/** A process that finds more than this number in the queue leaves it, and looks again later. */
+/** A process that finds more waiters than this leaves the queue and retries later. */
 export const MOST_WAITING = 64;
-/** The average; each time it is multiplied by a random factor from 0.5 to 1.5. */
+/** The average delay before rejoining a full queue. It is multiplied by a random factor from 0.5 to 1.5. */
 const LOOK_AGAIN_MS = 15_000;
 
-/** Every write of a record sends all of its entries to all that read them. So far waiters read less, and a full queue is left. */
+/**
+ * Limits the cost of a long queue, where every write sends all entries to all watchers. Waiters far back in the queue
+ * process events less often, and new waiters stay out of a full queue.
+ */
 export class LongQueue {
   readonly #target: LockTarget;
   #last: { index: number; at: number; handoff: number } | undefined;
@@ -22,7 +25,7 @@ export class LongQueue {
     this.#target = target;
   }
 
-  /** Leaves events unread while it cannot be its turn yet, by an estimate. `index` is its place, from 0. */
+  /** Defers watch events until shortly before this waiter's estimated turn. `index` is its queue position, from 0. */
   rest(index: number): void {
     const now = this.#target.context.parts.clock.now();
     const last = this.#last;

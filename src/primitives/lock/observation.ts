@@ -8,27 +8,30 @@ import type { Attempt, LockTarget } from './context.ts';
 import { LongWait } from './held-by.ts';
 import type { Place } from './place.ts';
 
-/** Besides the holders, so many entries at the head of the queue are observed. */
+/** The number of entries at the head of the queue whose sessions are watched, in addition to the holders. */
 const OBSERVED_WAITERS = 3;
-/** A lock that changes hands has no dead holder. Each place further back looks at sessions this much later. */
+/**
+ * Sessions are watched only after the holders have been unchanged for this long, because a lock that changes hands has
+ * no dead holder. Each queue position adds the same delay.
+ */
 const OBSERVE_AFTER_MS = 1_000;
-/** Who stands first settles at once, the others in turn should it not. */
+/** The first waiter settles immediately. The others are fallbacks, staggered by this delay per queue position. */
 const SETTLE_STAGGER_MS = 20;
 const MOST_SETTLE_STAGGER_MS = 500;
-/** A challenge is repeated after twice as long, up to so many ttl. */
+/** The interval between challenges doubles up to this many TTLs. */
 const MOST_CHALLENGE_TTLS = 64;
 
 type Seen = Place & { kind: 'absent' | 'waiting' };
 
 /**
- * What a waiter does for the lock while it waits: observes the sessions before it, works out when
- * the record has to be settled, and challenges a holder that lives but may not know that it holds.
+ * The duties of a waiter: watches the sessions ahead of it, decides when the record must be settled, and challenges a
+ * live holder that may not know that it holds the lock.
  */
 export class Observation {
   readonly #target: LockTarget;
   readonly #attempt: Attempt;
   readonly #followed: FollowedSessions;
-  /** Of each holder: since when it has been there, when it was asked last, and the wait from then on. */
+  /** For each holder: when it was first seen, when it was last challenged, and the delay until the next challenge. */
   readonly #challenges = new Map<string, { since: number; asked?: number; wait: number }>();
   readonly #longWait: LongWait;
   #changed = false;
@@ -49,12 +52,12 @@ export class Observation {
     this.#followed.stop();
   }
 
-  /** Whether a session turned out to be dead since the last look. */
+  /** Whether a session was found dead since the last check. */
   get changed(): boolean {
     return this.#changed;
   }
 
-  /** Milliseconds until the record has to be looked at again, even without an event. */
+  /** Milliseconds until the record must be checked again, even without an event. */
   untilNextLook(most: number): number {
     return Math.min(most, Math.max(0, this.#nextLook - this.#now));
   }
@@ -70,15 +73,15 @@ export class Observation {
     }
     const index = found.kind === 'waiting' ? found.index : found.record.queue.length;
     this.#follow(found.record, index);
-    // A time below the precision of the clock would never pass.
+    // Wait at least 1 ms, because a delay below the clock's precision would never elapse.
     this.#lookAt(this.#now + Math.max(1, this.#longWait.look(found.record)));
-    // Whoever stands before it asks sooner, if there is anybody: entries may all have been brought back.
+    // Waiters ahead of us challenge first. Count only live ones, because a restore may have brought back stale entries.
     const { isDead } = this.#target.context.deaths;
     const living = found.record.queue.slice(0, index).filter((entry) => !isDead(entry));
     this.#challenge(found.record, living.length);
   }
 
-  /** The settlement to write now: a holder is dead or void, or capacity is free. */
+  /** Returns the settlement to write now, if a holder is dead or abandoned, or capacity is free. */
   due(found: Seen): RecordChange | undefined {
     const settlement = this.#settlement(found.record);
     if (!settlement) {
@@ -99,7 +102,7 @@ export class Observation {
     const settlement = settle(record, isDead);
     if (settlement.action === 'none') return undefined;
     const freed = record.holders.length === 0 || record.holders.some(isDead);
-    // Dead waiters alone are dropped together with the next grant.
+    // Dead waiters alone do not justify a write: they are removed with the next grant.
     const grants = settlement.action === 'write' && settlement.granted.length > 0;
     return settlement.action === 'delete' || freed || grants ? settlement : undefined;
   }
@@ -113,7 +116,7 @@ export class Observation {
     const least = Math.min(patience, ttl / 2);
     const from = progress.see(record, this.#now) + least;
     if (this.#now < from) this.#lookAt(from);
-    // Of several holders each by itself: those of a busy semaphore are never all the same for long.
+    // Track each holder separately, because the set of holders of a busy semaphore never stays the same for long.
     const holders = record.holders.filter(({ id }) => this.#now >= progress.sinceOf(id) + least);
     if (this.#now < from && holders.length === 0) {
       this.#followed.keep([...record.holders, ...record.queue]);
@@ -122,32 +125,36 @@ export class Observation {
     const anyDead = [...record.holders, ...record.queue].some(deaths.isDead);
     const waiters = anyDead ? record.queue : record.queue.slice(0, OBSERVED_WAITERS);
     const others = [...holders, ...(this.#now < from ? [] : waiters)].filter(
-      // What this process no longer stands for is found dead as everybody else finds it.
+      // Skip only our own current entries. Entries that this process has given up need the same proof of death as any
+      // other.
       (entry) => entry.version <= FORMAT_VERSION && !sessions.standsFor(entry),
     );
     this.#followed.follow(others, index);
   }
 
-  /** A holder that lives might not know that it holds: brought back by a restore, or by hand. */
+  /**
+   * Challenges live holders, which may not know that they hold the lock if an etcd restore or a manual edit brought
+   * their entry back.
+   */
   #challenge(record: LockRecord, index: number): void {
     const { deaths, parts } = this.#target.context;
     const asked = new Set<string>();
     const challengedAt = ({ id }: Entry): number => this.#challenges.get(id)?.asked ?? -1;
     for (const entry of [...record.holders].sort((a, b) => challengedAt(a) - challengedAt(b))) {
       if (deaths.isDead(entry) || entry.version > FORMAT_VERSION) continue;
-      // A dead one does not answer.
+      // The holder is dead and in its lock-delay, so it cannot respond to a challenge.
       if (deaths.delayLeft(entry) > 0) continue;
       if (entry.session === this.#attempt.session.name) continue;
       const ttl = entry.ttl * 1_000;
       const challenge = this.#challenges.get(entry.id) ?? { since: this.#now, wait: 2 * ttl };
       this.#challenges.set(entry.id, challenge);
-      // Anew each time: those before it may have gone.
+      // Recomputed on each check, because waiters ahead of us may have left.
       const due = (challenge.asked ?? challenge.since) + challenge.wait * (1 + index);
       if (this.#now < due) {
         this.#lookAt(due);
         continue;
       }
-      // There is room for one question in a session: the next one when that has been answered.
+      // A session can hold only one challenge, so postpone the next one until the first has been processed.
       if (asked.has(entry.session)) {
         this.#lookAt(this.#now + ttl);
         continue;
@@ -174,12 +181,12 @@ export class Observation {
   }
 }
 
-/** Since when a lock has had the same holders, as this process has seen it. */
+/** Tracks how long a lock has had the same holders, as seen by this process. */
 class Progress {
   readonly #all = new Sighting();
   #each = new Map<string, number>();
 
-  /** Takes in the record as seen at `now`; returns since when it has had exactly these holders. */
+  /** Records the holders as seen at `now`. Returns the time since which the set of holders has been unchanged. */
   see({ holders }: LockRecord, now: number): number {
     const since = this.#all.see(holders.map(({ id }) => id).join(' '), now);
     if (since === now) {
@@ -188,7 +195,7 @@ class Progress {
     return since;
   }
 
-  /** Since when it has had this holder, while others came and went beside it. */
+  /** The time at which this holder was first seen, regardless of changes to the other holders. */
   sinceOf(id: string): number {
     return this.#each.get(id) ?? this.#all.since ?? 0;
   }
@@ -196,7 +203,10 @@ class Progress {
 
 const progresses = new WeakMap<LeaseView, Progress>();
 
-/** Of the lock that this view shows. It outlives attempts, so that many short waits add up to a long one. */
+/**
+ * Returns the holder history of the lock behind this view. It outlives attempts, so that many short waits add up to a
+ * long one.
+ */
 function progressOf(view: LeaseView): Progress {
   let progress = progresses.get(view);
   if (!progress) {

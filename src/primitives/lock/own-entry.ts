@@ -8,18 +8,20 @@ import { Trouble } from '../../kube/lease/trouble.ts';
 import type { Attempt, LockTarget } from './context.ts';
 import { writeSettlement } from './writes.ts';
 
-/** If callers take turns on one entry, it shows the metadata of those that hold for longer than this. */
+/**
+ * When callers take turns on one entry, a caller's metadata is written only after it has held the lock for this long.
+ */
 const TELL_AFTER_MS = 1_000;
-/** The metadata is only for people, so this gives up soon. */
+/** A short timeout, because the metadata is only informational. */
 const TELL_PATIENCE_MS = 5_000;
 
 type Write = Extract<Settlement, { action: 'write' }>;
 
 /**
- * Turns an exclusive hold into a shared one. Resolves with true when the record says so, and with false when the session
- * has ended or the record does not name the attempt any more.
+ * Turns an exclusive hold into a shared one. Resolves with true when the change is stored, and with false when the
+ * session has ended or the record no longer lists the attempt.
  *
- * @throws LeaseholdError of a refusal that will not pass: then the hold is still exclusive
+ * @throws LeaseholdError if the API server rejects the write permanently; the hold is then still exclusive
  */
 export function downgrade(target: LockTarget, { id, session }: Attempt): Promise<boolean> {
   const { view, context, name } = target;
@@ -52,10 +54,10 @@ export async function retell(
 }
 
 /**
- * Writes the entry of a holder by compare-and-swap.
+ * Updates the entry of a holder by compare-and-swap.
  *
- * @param change - what to write; true if the entry is right already, false to give up
- * @returns whether the record says it; false also if it does not name the holder any more
+ * @param change - returns the write; or true if the entry is already correct, false to give up
+ * @returns whether the record has the change; false if the record no longer lists the holder
  */
 async function rewrite(
   target: LockTarget,
@@ -78,8 +80,8 @@ async function rewrite(
 }
 
 /**
- * The record after a sole exclusive holder has changed to shared mode, with the waiting readers
- * that may join it. The holder's entry stays in the record, so nobody can take the lock in between.
+ * Computes the write that changes a sole exclusive holder to shared mode and admits the waiting readers that may join
+ * it. The holder's entry stays in the record, so no other process can take the lock in between.
  */
 function downgraded(record: LockRecord, holder: Entry, isDead: (entry: Entry) => boolean): Write {
   const sharing = { ...holder, mode: 'shared', text: withField(holder.text, 'mode', 'shared') };

@@ -17,13 +17,13 @@ export type Place =
       readonly kind: 'waiting';
       readonly record: LockRecord;
       readonly version: bigint;
-      /** How many entries wait before it. */
+      /** The number of entries ahead of this attempt in the queue. */
       readonly index: number;
     };
 
 /**
- * @throws LeaseholdError `FOREIGN_LEASE`; `UNREADABLE_RECORD` when the annotation of a holder cannot
- * be read, so that nobody can tell whether it still holds
+ * @throws LeaseholdError `FOREIGN_LEASE`; `UNREADABLE_RECORD` if a holder's annotation cannot be parsed, so that it is
+ *   unknown whether that holder is alive
  */
 export function place(view: LeaseView, attempt: Attempt): Place {
   const lease = view.state()?.lease;
@@ -52,9 +52,12 @@ function checkReadable(record: LockRecord): void {
   );
 }
 
-/** Whether the last event may concern a waiter. It is not parsed: most events of a busy lock concern others. */
+/**
+ * Whether the last watch event may affect this waiter. Avoids parsing the event, because most events of a busy lock
+ * affect only others.
+ */
 export function concerns({ view, spec }: LockTarget, id: string): boolean {
-  // If several may hold, any change may let the waiter in, such as the end of a wait before it.
+  // If the lock can have several holders, any change may admit this waiter, such as an earlier waiter leaving.
   if (!view.known || spec.mode !== 'exclusive') return true;
   if (view.mentions(`${HOLDER_PREFIX}${id}"`)) return true;
   return !view.mentions(`${QUEUE_PREFIX}${id}"`) || !view.mentions(`"${HOLDER_PREFIX}`);

@@ -17,19 +17,19 @@ export interface Loss {
 }
 
 /**
- * What this process has of a lock: an entry in its record, or a grant of a lock server. One caller or several hold by it,
- * or the member of a group. They learn from it that somebody asks for the lock, or that it is lost.
+ * A lock as held by this process: an entry in its record, or a grant from a lock server. It backs the holds of one or
+ * more callers, or a group membership, and notifies them of a release request or a loss.
  */
 export abstract class ProcessHold {
   readonly name: string;
-  /** The lock server that has the lock; undefined if it is a Lease. */
+  /** The lock server that manages the lock. Undefined if the lock is a Lease. */
   readonly server: string | undefined;
   readonly clock: Clock;
   readonly observe: Observer;
-  /** Who holds by it, in the order in which they came, with the metadata of each. */
+  /** The holds of the callers, in order of arrival, each with its metadata. */
   readonly holds = new Map<Hold, string | undefined>();
   #request: LeaseholdError | undefined;
-  /** Made when first wanted, as most are not. */
+  /** Created lazily, because most callers never read the signal. */
   #requested: AbortController | undefined;
 
   constructor({ clock, observe }: Parts, name: string, server?: string) {
@@ -39,29 +39,29 @@ export abstract class ProcessHold {
     this.observe = observe;
   }
 
-  /** Of the attempt, for events. */
+  /** The attempt id, used in events. */
   abstract get id(): string;
   abstract get mode(): Mode;
-  /** Whether the process still has it, by its own clock. */
+  /** Whether the process still holds the lock, by its own clock. */
   abstract get valid(): boolean;
-  /** When it is lost unless it is confirmed again, by the clock of this process. */
+  /** When the lock is lost unless it is renewed, on the clock of this process. */
   abstract get validUntil(): number;
   abstract nextFence(): bigint;
-  /** Shows people the metadata of the first of {@link holds}, after a change of that. */
+  /** Publishes the metadata of the first of {@link holds}. Called whenever that may have changed. */
   abstract tell(): void;
 
-  /** By which a record names it; undefined if a lock server has it. */
+  /** The attempt under which the record lists this process. Undefined for a lock on a lock server. */
   get attempt(): Attempt | undefined {
     return undefined;
   }
 
-  /** For events: which lock it is, and where. */
+  /** The fields that identify this lock and attempt in events. */
   get about(): { lock: string; server?: string; attempt: string } {
     const { name: lock, server, id: attempt } = this;
     return server === undefined ? { lock, attempt } : { lock, server, attempt };
   }
 
-  /** Lets a caller hold by it. The hold `before` ends when this one begins. */
+  /** Creates a hold for a caller. The hold `before`, if given, ends when the new one begins. */
   give<S extends ProcessHold>(
     this: S,
     owner: HoldOwner<S>,
@@ -73,7 +73,7 @@ export abstract class ProcessHold {
     const hold = new Hold(this, owner);
     this.holds.set(hold, caller.data);
     this.tell();
-    // Only now: a caller that hears of it may ask for the lock at once.
+    // Report the release only after the new hold is registered, because a listener may request the lock immediately.
     before?.released(true);
     const { fence, acquiredAt } = hold;
     const waitedMs = acquiredAt - caller.since;
@@ -82,7 +82,7 @@ export abstract class ProcessHold {
     return hold;
   }
 
-  /** The metadata says when this hold ends at the latest. */
+  /** Adds the hold's expiry time to its metadata. */
   showEnd(hold: Hold, inMs: number): void {
     this.holds.set(hold, withUntil(this.holds.get(hold), this.clock.wall() + inMs));
     this.tell();
@@ -92,14 +92,14 @@ export abstract class ProcessHold {
     return this.#request !== undefined;
   }
 
-  /** Aborts when somebody asks for the lock; see `Lock.requestRelease`. */
+  /** Aborts when a release is requested; see `Lock.requestRelease`. */
   get releaseRequested(): AbortSignal {
     this.#requested ??= new AbortController();
     if (this.#request) this.#requested.abort(this.#request);
     return this.#requested.signal;
   }
 
-  /** Somebody asks for the lock. Only the first request counts. */
+  /** Handles a release request. Only the first request counts. */
   askedFor(reason: string): void {
     if (this.#request) return;
     const why = reason === '' ? '' : `: ${reason}`;
@@ -108,7 +108,7 @@ export abstract class ProcessHold {
     this.#requested?.abort(this.#request);
   }
 
-  /** The process has lost it, so all work under it has to stop. */
+  /** Notifies all holds that the lock is lost, so that their work stops. */
   lost(reason: string, { event, message } = this.#lossOfLock(reason)): void {
     const holds = [...this.holds.keys()];
     this.holds.clear();

@@ -20,7 +20,7 @@ export class ReadWriteLock {
 
   /**
    * @internal
-   * @param server - that has the lock; undefined if it is a Lease
+   * @param server - the lock server that manages the lock; undefined if the lock is a Lease
    */
   constructor(name: string, read: Lock, write: Lock, server?: string) {
     this.name = name;
@@ -29,7 +29,7 @@ export class ReadWriteLock {
     this.#server = server;
   }
 
-  /** Who reads, writes and waits, by `mode`: see {@link Lock.status}. */
+  /** Returns the holders and waiters, each with its `mode`: see {@link Lock.status}. */
   async status(options: StatusOptions = {}): Promise<Status> {
     return this.read.status(options);
   }

@@ -5,11 +5,11 @@ import { compareAndSwap, type Workshop } from '../../kube/lease/compare-and-swap
 import { foundBy } from '../../kube/status-error.ts';
 
 /**
- * Asks holders of a lock to release it. They decide themselves. Sends one GET, and one PUT unless
- * all of them have been asked already.
+ * Requests that the holders of a lock release it. Each holder decides whether to comply. Sends one GET, and one PUT
+ * unless all of them already have a request.
  *
- * @param attempts - the holders to ask; all if undefined
- * @returns the attempt ids of the holders that have been asked, by this call or before
+ * @param attempts - the holders to send the request to; all if undefined
+ * @returns the attempt ids of the holders that have a request, from this call or an earlier one
  */
 export async function askToRelease(
   workshop: Workshop,

@@ -11,22 +11,25 @@ import type { Attempt, LockTarget } from './context.ts';
 import { patchOut, writeSettlement } from './writes.ts';
 
 /**
- * After so many refusals somebody edits in a loop, or a guard refuses to settle: then only the entry is removed, which
- * needs no version, and which a guard always allows. After twice as many the attempt is disowned in public.
+ * This many rejections suggest that the record is being edited in a loop, or that the guard denies the settlement. The
+ * release then only patches out its own entry, which needs no resourceVersion and which the guard always allows. After
+ * twice as many, the session lists the attempt as abandoned.
  */
 const MOST_REFUSALS = 5;
 const FIRST_RETRY_MS = 20;
 const MOST_RETRY_MS = 1_000;
 
 /**
- * Gives up an attempt that holds, or may hold, and grants to the next waiters in the same write.
- * The attempt is spent from the moment of the call. Resolves with true when its entry is known to
- * be gone, and with false when the session ended first; whoever waits then counts the session's ttl. Also
- * with false when the API server refuses it for good, and the attempt is void.
+ * Releases an attempt that holds or may hold the lock, and grants the lock to the next waiters in the same write. The
+ * attempt is no longer valid from the moment of the call.
  *
- * If the session was deleted, it goes on until that would have run out.
+ * Resolves with true when the entry is known to be removed. Resolves with false if the session ends first, in which
+ * case waiters wait for its TTL. Also resolves with false if the API server rejects the release permanently, in which
+ * case the attempt is abandoned.
  *
- * @param stop - if given, it goes on until this aborts although the session is lost, with few requests
+ * If the session was deleted, retries until the session would have expired.
+ *
+ * @param stop - if given, retries at a low rate until this signal aborts, even though the session is lost
  */
 export async function release(
   target: LockTarget,
@@ -43,7 +46,7 @@ export async function release(
   ): Promise<'gone' | 'absent' | undefined> =>
     change<'gone' | 'absent' | undefined>({ view, clock, pace, ...limit }, (lease) => {
       if (!stop && !session.valid && !session.isDeleted) return { result: undefined };
-      // Somebody may have made another thing of the Lease: then the entry went with it.
+      // If the Lease is missing or is no longer a lock, the entry is gone too.
       const record = recordIn(lease);
       if (!record) return { result: 'gone' };
       if (!mentions(record, id)) return { result: 'absent' };
@@ -57,7 +60,7 @@ export async function release(
     }
     if (end === undefined) return false;
     attempt.gone();
-    // It may have been the last one to go, and the answer to that was lost.
+    // Our write may have removed the last entry, with its response lost. Delete the record if it is empty.
     if (end === 'absent') await settleEmpty(target);
     return true;
   } catch (error) {
@@ -67,14 +70,14 @@ export async function release(
   }
 }
 
-/** Whether the attempt is over, and a record may still name it. */
+/** Whether the attempt has ended but its entry may still be in the record. */
 export function mayRemain(attempt: Attempt | undefined): attempt is Attempt {
   return attempt?.state === 'leaving' || attempt?.state === 'void';
 }
 
 /**
- * Takes an attempt of a lost session out of the record, if no waiter has done so when that is long dead. Otherwise the next
- * process that wants the lock would wait for a ttl.
+ * Removes the entry of a lost session after two TTLs plus the lock-delay, unless a waiter has already done so.
+ * Otherwise the next process that wants the lock would wait a full TTL.
  */
 export async function expire(
   target: LockTarget,
@@ -85,14 +88,14 @@ export async function expire(
   const delay = 2 * attempt.session.ttl + (spec.lockDelay ?? 0);
   await pause(context.parts.clock, delay * 1_000, stop);
   if (!mayRemain(attempt) || stop.aborted) return;
-  // A session that is not lost has told everybody that the attempt is void.
+  // A session that is still alive has already published the attempt as abandoned.
   if (attempt.state === 'void' && !attempt.session.signal.aborted) return;
-  // What was seen last may be from before the entry came into the record.
+  // Use a new view, because the cached record may be from before the entry was written.
   const view = new LeaseView(context.api, name.lease, context.parts);
   await release({ ...target, view }, attempt, stop);
 }
 
-/** Goes on after refusals, for longer than other writes do. */
+/** The backoff of a release. Unlike that of other writes, it also retries after rejections. */
 class ReleasePace implements Pace {
   refusals = 0;
   #retry = FIRST_RETRY_MS;
@@ -103,7 +106,8 @@ class ReleasePace implements Pace {
   }
 
   met(failure: Failure): number {
-    // A guard may not see yet that others are dead who would go, too: then the entry alone is removed.
+    // The guard may not yet see that the other entries we remove are dead. Count its denial, so that we fall back to
+    // removing only our own entry.
     const isGuard = failure.kind === 'refused' && guardRefuses(failure.message);
     if (isGuard || !isTemporary(failure)) this.conflict();
     const delay = Math.max(this.#retry, failure.retryAfter ?? 0);
@@ -111,7 +115,7 @@ class ReleasePace implements Pace {
     return delay;
   }
 
-  /** @throws LeaseholdError if it is of no use to go on */
+  /** @throws LeaseholdError after too many rejections */
   conflict(): number {
     this.refusals += 1;
     if (this.refusals < 2 * MOST_REFUSALS) return 0;
@@ -119,7 +123,7 @@ class ReleasePace implements Pace {
   }
 
   over(): void {
-    // It is used for one release.
+    // Nothing to reset: each instance is used for one release.
   }
 }
 
@@ -132,7 +136,7 @@ async function writeRelease(
   const { deaths, parts } = target.context;
   const lock = target.name.original;
   const holds = record.holders.some((entry) => entry.id === attempt.id);
-  // While others share the lock, there is nothing to grant. Many of them may leave at once, which must not conflict.
+  // While other readers remain, there is nothing to grant. Use a patch, so that concurrent releases do not conflict.
   const isShared = target.spec.mode === 'shared' && record.holders.length > 1;
   if (isOrderly && holds && !isShared) {
     const settlement = settle(record, deaths.isDead, attempt.id);
@@ -153,7 +157,7 @@ async function writeRelease(
   return outcome;
 }
 
-/** Whoever finds a record with neither holder nor waiter removes it; once, for tidiness. */
+/** Deletes the record if it has no holders or waiters. Best effort: tries only once. */
 async function settleEmpty(target: LockTarget): Promise<void> {
   const record = recordIn(target.view.state()?.lease);
   if (!record) return;
@@ -161,7 +165,10 @@ async function settleEmpty(target: LockTarget): Promise<void> {
   if (settlement.action === 'delete') await writeSettlement(target, record, settlement);
 }
 
-/** Also in an entry that nobody can read, as somebody has edited it: that blocks the lock until it is taken out. */
+/**
+ * Whether the record has an entry for this attempt. Includes an entry that an edit made unparsable, because it blocks
+ * the lock until it is removed.
+ */
 function mentions({ lease }: LockRecord, id: string): boolean {
   const { annotations = {} } = lease.metadata;
   return HOLDER_PREFIX + id in annotations || QUEUE_PREFIX + id in annotations;

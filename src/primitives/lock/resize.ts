@@ -17,14 +17,14 @@ import { compareAndSwap, type Workshop } from '../../kube/lease/compare-and-swap
 import { foundBy } from '../../kube/status-error.ts';
 import { isKnownDead, readSession } from '../../session/session-state.ts';
 
-/** A semaphore, as the user saw it. */
+/** A snapshot of a semaphore, as shown to the user before a resize. */
 export interface ShownSemaphore {
   readonly name: LeaseName;
-  /** Undefined if there is no Lease, as nobody holds or waits. */
+  /** Undefined if the Lease does not exist, because there are no holders or waiters. */
   readonly record: LockRecord | undefined;
-  /** The number of permits that its programs state. */
+  /** The number of permits that the programs declare in their code. */
   readonly stated: number;
-  /** The number that counts for these programs. */
+  /** The effective number of permits for these programs, after any resize. */
   readonly limit: number;
 }
 
@@ -34,23 +34,23 @@ export type Resized =
       /** The Lease after the change. If it was deleted, the last state. */
       readonly lease: Lease;
       readonly created: boolean;
-      /** Its programs' own number counts again and nobody uses it, so the Lease was deleted. */
+      /** Whether the Lease was deleted, because the declared number applies again and the semaphore is unused. */
       readonly deleted: boolean;
-      /** False if the answer was lost. The number is right, for whatever reason. */
+      /** False if the response was lost. The limit is correct, but another client may have set it. */
       readonly confirmed: boolean;
     }
   | { readonly kind: 'already' }
-  /** Somebody else has changed the number since the user saw it, so nothing was changed. */
+  /** The limit was changed concurrently since the user saw it, so nothing was written. */
   | { readonly kind: 'changed'; readonly resized: Resizing | undefined };
 
 /** A field manager that the operator does not mistake for the end of a hold. */
 const RESIZER = 'leasehold-resize';
 
 /**
- * Finds a semaphore and the number that its programs state. Sends one GET. If entries state different numbers, it
- * also reads their sessions, until it knows which numbers belong to living processes.
+ * Finds a semaphore and the number of permits that its programs declare. Sends one GET. If entries declare different
+ * numbers, also reads their sessions to find out which numbers belong to live processes.
  *
- * @param stated - the number, if the record does not show it or entries disagree
+ * @param stated - the declared number, needed if the record does not show it or its entries disagree
  */
 export async function findSemaphore(
   workshop: Pick<Workshop, 'api'>,
@@ -73,12 +73,12 @@ export async function findSemaphore(
 }
 
 /**
- * Changes how many permits of a semaphore may be in use. Holders keep their permits, and nothing is granted: waiters
- * watch the record and enter when there is room.
+ * Changes how many permits of a semaphore may be in use. Holders keep their permits. This write grants nothing: waiters
+ * watch the record and settle when there is capacity.
  *
- * Sends one PUT, CREATE or DELETE, or nothing if the number is right already.
+ * Sends one PUT, CREATE or DELETE, or nothing if the limit is already correct.
  *
- * @param permits - from 0, which admits nobody, to 1,000,000; the number that the programs state cancels the change
+ * @param permits - from 0, which blocks all waiters, to 1,000,000; the declared number undoes the resize
  */
 export async function resize(
   workshop: Workshop,
@@ -105,7 +105,7 @@ export async function resize(
   });
 }
 
-/** Whether this number already counts for programs that state `stated`. */
+/** Whether `permits` is already the effective limit for programs that declare `stated` permits. */
 export function hasPermits(
   record: LockRecord | undefined,
   stated: number,
@@ -114,7 +114,8 @@ export function hasPermits(
   const text = record?.lease.metadata.annotations?.[PERMITS_ANNOTATION];
   if (text === undefined || !record) return permits === stated;
   if (permits !== stated) return isSameResizing(record.resized, { limit: permits, stated });
-  // A change that cannot be read has no effect and is removed. One for other programs is kept.
+  // An unparsable resize annotation has no effect and must be removed. One that applies to another declared number is
+  // kept.
   return record.resized !== undefined && record.resized.stated !== stated;
 }
 
@@ -146,7 +147,7 @@ function isVanishing(record: LockRecord | undefined, wanted: Resizing | undefine
   return record.holders.length + record.queue.length + record.unreadableHolders.length === 0;
 }
 
-/** @param answer - the Lease after the write; undefined if it was deleted */
+/** @param response - the Lease after the write; undefined if it was deleted */
 function outcomeOf(before: LockRecord | undefined, answer: unknown, confirmed: boolean): Resized {
   const now = answer as Lease | undefined;
   const lease = now ?? before?.lease;
@@ -168,7 +169,7 @@ function semaphoreOf(lease: Lease, name: string): LockRecord {
   return record;
 }
 
-/** The number that the programs state, as far as the record shows it. */
+/** Determines the declared number of permits from the record. */
 async function statedIn(
   workshop: Pick<Workshop, 'api'>,
   record: LockRecord,

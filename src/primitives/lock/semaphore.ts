@@ -41,7 +41,7 @@ export type TryPermitOptions = Pick<PermitOptions, 'permits' | 'signal' | 'atMos
  */
 export class Semaphore {
   readonly name: string;
-  /** The number of permits that this program states. All programs have to state the same number. */
+  /** The number of permits that this program declares. All programs must declare the same number. */
   readonly permits: number;
   readonly #resize: (permits: number) => Promise<void>;
   readonly #backend: LockBackend;
@@ -88,7 +88,7 @@ export class Semaphore {
   }
 
   /**
-   * Takes permits if enough are free and nobody waits. Otherwise it resolves with undefined.
+   * Takes permits if enough are free and there are no waiters. Otherwise resolves with undefined.
    *
    * @throws LeaseholdError as {@link Lock.tryAcquire}
    */
@@ -97,10 +97,10 @@ export class Semaphore {
   }
 
   /**
-   * Changes how many permits there are, for all programs that state the same number as this one. To change it back,
-   * pass the number that they state. See `docs/semaphore.md`.
+   * Changes the number of permits for all programs that declare the same number as this one. To undo the change, pass
+   * the declared number. See `docs/semaphore.md`.
    *
-   * Sends one GET and one PUT, or a CREATE or DELETE if nobody holds a permit.
+   * Sends one GET and one PUT, or a CREATE or DELETE if no permit is held.
    *
    * @param permits - from 0 to 1,000,000
    * @throws LeaseholdError as {@link Lock.requestRelease}
@@ -119,7 +119,7 @@ export class Semaphore {
     return this.#backend.requestRelease(request.reason);
   }
 
-  /** Who holds permits, and who waits: see {@link Lock.status}. */
+  /** Returns the holders and waiters: see {@link Lock.status}. */
   async status(options: StatusOptions = {}): Promise<Status> {
     const status = await this.#backend.status(options);
     return { ...status, permits: status.permits ?? { held: 0, limit: this.permits } };

@@ -17,15 +17,17 @@ import { release } from './release.ts';
 import { TryPace } from './try-pace.ts';
 import { create, entering, writeSettlement } from './writes.ts';
 
-/** Each round removed what is proven dead; more would mean a race with many others for what one can have. */
+/**
+ * The round limit for an exclusive lock. Each round removes the entries that are proven dead, so needing more rounds
+ * means that the lock is contended.
+ */
 const MOST_ROUNDS = 4;
 
 /**
- * Takes the lock if it is free, without joining the queue. A lock whose holder is dead counts as
- * free: a client that only ever tries once recovers it too, see {@link provenDeadNow} for what that
- * may take.
+ * Takes the lock if it is free, without joining the queue. A lock whose holder is dead counts as free, so a client that
+ * never waits can still recover it. See {@link provenDeadNow} for how long that may take.
  *
- * @param begins - called with the attempt before its first request
+ * @param onAttempt - called with the attempt before its first request
  */
 export async function tryOnce(
   target: LockTarget,
@@ -37,7 +39,7 @@ export async function tryOnce(
   if (!session) throw aborted();
   const attempt = session.newAttempt(target.name.lease, data);
   begins(attempt);
-  // That others come and go at the same time does not say that there is no room beside them.
+  // Shared locks and semaphores have no round limit, because conflicts do not mean that there is no capacity.
   const most = target.spec.mode === 'exclusive' ? MOST_ROUNDS : Number.POSITIVE_INFINITY;
   try {
     for (let round = 0; round < most && !signal?.aborted; round += 1) {
@@ -45,7 +47,8 @@ export async function tryOnce(
       if (found === 'taken') break;
       if (found === 'again') continue;
       if (session.valid) return found;
-      // The record names it, so that others have to learn that its session is dead.
+      // The lock was granted, but the session is lost. The entry stays until others detect that, unless the session was
+      // deleted.
       attempt.leave();
       if (session.isDeleted) await release(target, attempt);
       return undefined;
@@ -75,7 +78,7 @@ async function createOnce(target: LockTarget, attempt: Attempt): Promise<Grant |
   foundBy(await target.view.read(), `lock ${target.name.lease}`);
   const found = place(target.view, attempt);
   if (found.kind === 'holding') return { attempt, version: found.version, how: 'created' };
-  // It is free, and not to be had.
+  // The lock is free, but the CREATE failed, so report the error.
   if (failure.kind === 'unknown' && found.kind === 'missing') {
     throw errorOf(failure, `create lock ${target.name.lease}`);
   }
@@ -85,7 +88,7 @@ async function createOnce(target: LockTarget, attempt: Attempt): Promise<Grant |
 /** `again` if the lock may be free now: it was released meanwhile, or its holders were dead. */
 type Found = Grant | 'again' | 'taken';
 
-/** Enters beside the holders if they let it, or removes the dead. */
+/** Joins the current holders if the mode allows it, or removes dead entries. */
 async function contend(
   target: LockTarget,
   attempt: Attempt,
@@ -102,7 +105,7 @@ async function contend(
   const decide = async (lease: Lease | undefined): Promise<Decision<Found>> => {
     pace.looks();
     const grant = granted();
-    // That others were faster does not say that there is no room.
+    // Try again instead of reporting `taken`: losing a race does not mean that there is no capacity.
     if (grant || !lease || hasSettled || signal?.aborted) return { result: grant ?? 'again' };
     const record = parseRecord(lease);
     const beside = entering(target, attempt, record);
@@ -112,14 +115,14 @@ async function contend(
         if (outcome.kind === 'unknown' && outcome.sent) attempt.doubtful = true;
         return outcome;
       };
-      // Somebody may have taken it out already.
+      // Check the result, because the new entry may already have been removed.
       return { write, done: () => granted() ?? 'again' };
     }
     if (await isKeptByHolders(target, record, signal)) return { result: 'taken' };
     const settlement = settle(record, context.deaths.isDead, attempt.id);
     if (settlement.action === 'none') return { result: 'taken' };
     hasSettled = true;
-    // A live waiter comes first: it has just been granted what nobody held.
+    // If the settlement grants an exclusive lock to a live waiter, the lock is taken.
     const result = settlement.action === 'delete' || spec.mode !== 'exclusive' ? 'again' : 'taken';
     return { write: () => writeSettlement(target, record, settlement), done: () => result };
   };
@@ -132,7 +135,7 @@ async function contend(
   }
 }
 
-/** Finds out who is dead, until it is clear that the holders live. */
+/** Whether live holders have the lock. If not, also checks which waiters are dead, for the next settlement. */
 async function isKeptByHolders(
   target: LockTarget,
   record: LockRecord,
@@ -140,7 +143,7 @@ async function isKeptByHolders(
 ): Promise<boolean> {
   const { deaths, sessions } = target.context;
   if (isDisputed(target, record)) await checkUndisputed(target, record, signal);
-  // There may be hundreds of readers: one that lives is enough to know that the lock is taken.
+  // There may be hundreds of readers, and one live reader is enough to know that the lock is taken.
   const reader = record.holders.find((one) => one.mode === 'shared' && !sessions.ownerOf(one));
   const isRead = reader && record.holders.length > 1 && (await deaths.seemsAlive(reader, signal));
   if (isRead) return true;
@@ -151,7 +154,7 @@ async function isKeptByHolders(
   return false;
 }
 
-/** Whether the entry is proven to stand for nothing: its process is dead, or is this one and has given it up. */
+/** Whether the entry is proven stale: its process is dead, or this process owns it and has given it up. */
 async function isProvenDead(
   { context, name }: LockTarget,
   entry: Entry,
@@ -167,12 +170,13 @@ async function giveUp(target: LockTarget, attempt: Attempt): Promise<void> {
   else attempt.gone();
 }
 
-/** To find out that a process is dead may take a ttl. */
+/** A long timeout, because proving that a process is dead may take a full TTL. */
 const REMOVE_PATIENCE_MS = 60_000;
 
 /**
- * Removes the entries of dead processes from a lock. Waiters do this for locks that they wait for; a lock that everybody
- * shares has no waiters. Sends one GET, one for the session of each other holder, and one write if one is dead.
+ * Removes the entries of dead processes from a lock. Waiters normally do this, but a lock that is only held in shared
+ * mode has no waiters. Sends one GET for the lock, one for the session of each other holder, and one write if any is
+ * dead.
  */
 export async function removeDead(
   context: LockContext,

@@ -4,13 +4,16 @@ import { errorOf } from '../../kube/status-error.ts';
 import type { Pace } from '../../kube/lease/compare-and-swap.ts';
 import type { LockTarget } from './context.ts';
 
-/** After a conflict with others who came at the same time, doubled each time; a random part of it. */
+/** The initial backoff after a conflict. It doubles on each retry, with full jitter. */
 const FIRST_REST_MS = 20;
 const MOST_REST_MS = 1_000;
 
-/** A try goes on only while the record changes. It does not wait for the end of any trouble. */
+/** The backoff of `tryAcquire`. Retries only while the record keeps changing, and fails immediately on other errors. */
 export class TryPace implements Pace {
-  /** Whether the guard has refused a write, as it does not see yet that others are dead. Until then they hold. */
+  /**
+   * Whether the guard denied a write because it does not yet see that the holders are dead. The lock then counts as
+   * taken.
+   */
   isHeldOff = false;
   readonly #target: LockTarget;
   #rest = FIRST_REST_MS;
@@ -21,7 +24,7 @@ export class TryPace implements Pace {
     this.#target = target;
   }
 
-  /** Call it before each decision. Throws if a write got no answer and the record is still the same. */
+  /** Call this before each decision. Throws if a write got no response and the record is unchanged. */
   looks(): void {
     const { view, name } = this.#target;
     if (this.#unanswered && view.version === this.#seen) {
@@ -47,6 +50,6 @@ export class TryPace implements Pace {
   }
 
   over(): void {
-    // It is used for one try.
+    // Nothing to reset: each instance is used for one `tryAcquire`.
   }
 }

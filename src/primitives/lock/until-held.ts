@@ -18,9 +18,9 @@ import type { AcquireOptions } from './lock.ts';
 /** A caller that gives up waits at most this long for the API server to confirm that its entry is gone. */
 const LEAVE_MS = 250;
 
-/** The async context of a call, until that has what it waits for: a hold may last for years. */
+/** The async context of a call. It is dropped once the lock is granted, because a hold may last for years. */
 class CallContext {
-  // `AsyncLocalStorage.snapshot` does the same for 50 times the cost.
+  // `AsyncLocalStorage.snapshot` would do the same, but is 50 times slower.
   #resource: AsyncResource | undefined = new AsyncResource('leasehold');
 
   run<T>(task: () => T): T {
@@ -34,17 +34,17 @@ class CallContext {
 
 /** A caller of this process that wants a lock. */
 export interface Caller {
-  /** Its metadata, in the form in which the record has it; see `formats/metadata`. */
+  /** The caller's metadata, encoded as in the record; see `protocol/metadata`. */
   readonly data: string | undefined;
-  /** How many permits of a semaphore it wants. */
+  /** The number of semaphore permits that the caller wants. */
   readonly weight?: number | undefined;
   readonly since: number;
   readonly context: CallContext;
-  /** In its async context, so that a span of its wait belongs to its trace. */
+  /** Emits events in the caller's async context, so that the span of the wait belongs to the caller's trace. */
   readonly observe: Observer;
 }
 
-/** The code that runs now, as a caller. */
+/** Creates a `Caller` that captures the current async context. */
 export function callerHere(
   { clock, observe }: Parts,
   data: string | undefined,
@@ -55,7 +55,10 @@ export function callerHere(
   return { data, weight, since, context, observe: (event) => context.run(() => observe(event)) };
 }
 
-/** Gives up a wait. If the process leaves the queue for that, the promise resolves when it has. */
+/**
+ * Cancels a wait. If the process must leave the record's queue as a result, returns a promise that resolves when it has
+ * left.
+ */
 export type Leave = () => Promise<unknown> | undefined;
 
 /** Whether a wait ends when it is found in a deadlock; see `docs/deadlocks.md`. */
@@ -66,17 +69,17 @@ export type DetectDeadlock =
       readonly holding: readonly (Held | HeldAll)[];
     };
 
-/** What a caller holds while it waits, and whether it will keep that until the wait ends. */
+/** The holds that a caller has while it waits, and whether it keeps them until the wait ends. */
 export interface KeptHolds {
   readonly kind: WaitKind;
   readonly holds: readonly Hold[];
 }
 
-/** Where a lock comes from: a Lease, or a lock server. */
+/** The implementation behind a lock: a Lease or a lock server. */
 export interface LockBackend {
   readonly parts: Parts;
   readonly works: Works;
-  /** Found or made when the lock is used. */
+  /** Returns the granter of the lock, creating it if necessary. */
   granter(): Granter;
   requestRelease(reason: string | undefined): Promise<number>;
   status(options: StatusOptions): Promise<Status>;
@@ -84,42 +87,42 @@ export interface LockBackend {
 
 /** Grants one lock to the callers of this process. */
 export interface Granter {
-  /** Who grants it, for messages. */
+  /** The name of the granting server, for error messages. */
   readonly grantedBy: string;
-  /** Waits for the lock; the caller may stop waiting by the returned function. */
+  /** Waits for the lock. Returns a function that cancels the wait. */
   wait(caller: Caller, resolve: (held: Held) => void, reject: (error: unknown) => void): Leave;
   /** One try without waiting for other processes. */
   tryAcquire(caller: Caller, signal: AbortSignal | undefined): Promise<Held | undefined>;
-  /** What has kept it from being granted since then. */
+  /** The error that has prevented a grant since `moment`, if any. */
   troubleSince(moment: number): LeaseholdError | undefined;
-  /** Who holds it, for messages; undefined if this process does not know. */
+  /** Describes the holder, for error messages. Undefined if this process does not know it. */
   heldBy(): string | undefined;
-  /** Looks for deadlocks of a caller that keeps other holds. `refuse` is never called before this returns. */
+  /** Scans for deadlocks while a caller that has other holds waits. `refuse` is never called synchronously. */
   watchDeadlocks?(
     kept: readonly KeptHolds[],
     refuse: (error: LeaseholdError) => void,
   ): { stop(): void };
 }
 
-/** How a caller wants to hold, and for how long it waits: options of `acquire` and `tryAcquire`. */
+/** The options of `acquire` and `tryAcquire`, without `reentrant`. */
 type WaitOptions = Omit<AcquireOptions, 'reentrant'>;
 
 interface Wanted {
-  /** For people: which lock. */
+  /** Describes the lock in error messages. */
   readonly what: string;
-  /** How many permits of a semaphore. */
+  /** The number of semaphore permits to take. */
   readonly weight?: number;
-  /** Finds the hold of a `run` call around this one, which the caller shares. */
+  /** Returns the hold of an enclosing `run` call, if the caller shares it. */
   readonly outer?: () => Held | undefined;
-  /** Holds that the same call has acquired, and gives back if it fails. */
+  /** Holds that the same call has already acquired, and releases if it fails. */
   readonly acquired?: readonly Held[];
 }
 
 /**
- * Waits until the caller holds the lock, or gives up. The promise rejects only when the process has left the queue: the
- * program may end after the error, and a lock that is granted to it then would be taken for a ttl.
+ * Waits until the caller holds the lock or gives up. The promise rejects only after the process has left the queue.
+ * Otherwise the program could exit after the error and still be granted the lock, which would block it for a TTL.
  *
- * @throws LeaseholdError at once, if the options are wrong or the call would wait for itself
+ * @throws LeaseholdError synchronously, if the options are invalid or the call would wait for itself
  */
 export function untilHeld(
   backend: LockBackend,
@@ -170,7 +173,7 @@ export function untilHeld(
     signal?.addEventListener('abort', onAbort, { once: true });
     if (limit !== undefined) cancelTimer = clock.schedule(limit, onTimeout);
     if (kept.length > 0) watch = granter.watchDeadlocks?.(kept, refuse);
-    // The last step, as a closed client rejects at once.
+    // This must be the last step, because a closed client rejects synchronously.
     leave = granter.wait(
       caller,
       (hold) => {
@@ -191,7 +194,7 @@ export function untilHeld(
   return atMost === undefined ? granted : granted.then((held) => heldAtMost(held, atMost));
 }
 
-/** Tries once, until the caller gives up. If it is granted the lock after that, the lock is released. */
+/** Tries once to acquire the lock. If the lock is granted after the caller has aborted, releases it. */
 export async function heldNow(
   backend: LockBackend,
   options: WaitOptions,
@@ -211,14 +214,14 @@ export async function heldNow(
   throw aborted(wanted.what, signal);
 }
 
-/** The call that runs now. Its hold is `outer` if that is defined. */
+/** Validates the options and describes the current call. If `outer` is defined, the call shares that hold. */
 function begin({ parts }: LockBackend, options: WaitOptions, { weight, outer }: Wanted) {
   const atMost = atMostOf(options.atMost);
   const data = formatMetadata(options.metadata);
   return { atMost, outer: outer?.(), caller: callerHere(parts, data, weight) };
 }
 
-/** Waits for `giving`, but not longer than a caller that has given up should wait. */
+/** Waits for a release or cancellation to finish, but for at most `LEAVE_MS`. */
 export async function untilGivenBack(clock: Clock, giving: Promise<unknown>): Promise<void> {
   const over = new AbortController();
   void giving.finally(() => over.abort());
@@ -253,6 +256,6 @@ function holdsOf(held: readonly (Held | HeldAll)[]): readonly Hold[] {
     one instanceof HoldAll ? one.holds : [one],
   );
   const holds = [...new Set(each)].filter((one) => one instanceof Hold);
-  // Code that a `run` call has started may go on after its end.
+  // Skip released holds: code that a `run` call has started may outlive that call.
   return holds.filter(({ attempt }) => attempt !== undefined);
 }

@@ -12,10 +12,10 @@ import type { Failure, LeaseOutcome, Outcome } from '../../kube/outcome.ts';
 import { writeRecord } from '../../kube/lease/write-record.ts';
 import type { Attempt, Grant, LockTarget } from './context.ts';
 
-/** A CREATE of the lock that was refused, or whose outcome is unknown. */
+/** A CREATE of the lock that was rejected, or whose outcome is unknown. */
 export interface NotCreated {
   readonly failure: Failure;
-  /** `view.changes` when it was sent. */
+  /** The value of `view.changes` when the CREATE was sent. */
   readonly changes: number;
 }
 
@@ -34,19 +34,22 @@ export async function create(target: LockTarget, attempt: Attempt): Promise<Gran
   return { attempt, version: versionOf(outcome.body), how: 'created' };
 }
 
-/** What the entry of an attempt says, both as a holder and in the queue. */
+/** The fields of an attempt's entry that are the same for a holder and a waiter. */
 function asked({ spec }: LockTarget, { session, data }: Attempt) {
   const { name, uid: sessionUid, ttl, principal } = session;
   return { session: name, sessionUid, ttl, ...spec, data, principal };
 }
 
-/** The record with this attempt as a holder, if it may hold beside the others and nobody waits before it. */
+/**
+ * Returns the write that makes this attempt a holder immediately, if it is compatible with the holders and no waiter is
+ * ahead of it.
+ */
 export function entering(
   target: LockTarget,
   attempt: Attempt,
   record: LockRecord,
 ): RecordChange | undefined {
-  // The guard lets nobody pass an entry in the queue, even if it cannot be read.
+  // The guard does not allow overtaking a queue entry, even one that cannot be parsed.
   if (target.spec.mode === 'exclusive' || record.unreadableQueue.length > 0) return undefined;
   const { deaths, parts } = target.context;
   const since = microTime(parts.clock.wall());
@@ -59,7 +62,7 @@ export function entering(
   return isGranted ? settlement : undefined;
 }
 
-/** Joins the queue. Cannot conflict with others who join: it names the uid and no version. */
+/** Joins the queue. The patch has the uid but no resourceVersion, so concurrent joins cannot conflict. */
 export function join(
   target: LockTarget,
   attempt: Attempt,
@@ -86,7 +89,7 @@ export async function leaveQueue(
   else await view.read();
 }
 
-/** Removes a spent attempt from the record, whatever its version. */
+/** Removes the entries of an ended attempt from the record, without a resourceVersion precondition. */
 export function patchOut(target: LockTarget, attempt: Attempt, uid: string): Promise<LeaseOutcome> {
   return target.context.api.patch(target.name.lease, {
     metadata: {
@@ -100,7 +103,7 @@ export function patchOut(target: LockTarget, attempt: Attempt, uid: string): Pro
   });
 }
 
-/** The same as {@link writeSettlement}, for what has to go from the record, and tells so. */
+/** Like {@link writeSettlement}, and also emits a `settled` event with the dropped and granted entries. */
 export async function settleNow(
   target: LockTarget,
   record: LockRecord,
@@ -119,7 +122,7 @@ export async function settleNow(
   return outcome;
 }
 
-/** Writes a settlement by compare-and-swap, and takes the answer into the view. */
+/** Writes a settlement by compare-and-swap, and updates the view from the response. */
 export async function writeSettlement(
   target: LockTarget,
   record: LockRecord,

@@ -14,33 +14,33 @@ import { withRun, withoutRun } from '../../protocol/schedule-writes.ts';
 import { isConflict, isMissing, type LeaseOutcome } from '../../kube/outcome.ts';
 import type { Attempt, Session } from '../../session/session.ts';
 
-/** As for locks. It leaves room for a later version that counts within one grant. */
+/** The same scale as for locks. It leaves room for a future version to issue several tokens per grant. */
 const FENCE_SCALE = 65_536n;
 
 /** The result of an attempt to begin a run. */
 export type Beginning =
   | { readonly kind: 'begun'; readonly begun: Begun }
-  /** There is no reason to run: another process has begun the run of this tick or of a later one. */
+  /** Nothing to run: another process has started the run of this tick or of a later one. */
   | { readonly kind: 'taken' }
-  /** The job is paused, or was at this tick. */
+  /** The job is paused, or was paused at the time of this tick. */
   | { readonly kind: 'paused' }
-  /** The run before is not over. */
+  /** The previous run has not ended. */
   | { readonly kind: 'running'; readonly run: RunEntry }
   /** Try again after `delay` milliseconds. */
   | { readonly kind: 'too-soon'; readonly delay: number }
-  /** Something has changed, or the signal has aborted. Look again. */
+  /** The state has changed, or the signal has aborted. The caller should check again. */
   | { readonly kind: 'again' };
 
 const AGAIN: Beginning = { kind: 'again' };
 
 /**
- * Begins a run if the record has a reason for it.
+ * Starts a run if the record shows that one is due.
  *
- * Sends one GET, and one PUT if nothing is in the way. Creates the session before the first run of a process. Reads the
- * session of an earlier run that is not over.
+ * Sends one GET, and one PUT if the run can start. Creates the session before the first run of a process. Reads the
+ * session of an earlier run that has not ended.
  *
- * @param choose - finds the reason in the record, at this time by the schedule's clock
- * @throws LeaseholdError of a refusal
+ * @param choose - picks the due run from the record, given the current time on the schedule's clock
+ * @throws LeaseholdError if the API server rejects a request
  */
 export async function begin(
   target: ScheduleTarget,
@@ -51,11 +51,12 @@ export async function begin(
   const record = await readSchedule(target, signal);
   if (!record) return AGAIN;
   if (record.isNewer) return { kind: 'taken' };
-  // The answer may have corrected the clock.
+  // Read the time only now, because the response may have corrected the clock.
   const occasion = choose(record, clock.now());
   if (!occasion) return { kind: 'taken' };
   if (!isDue(target, occasion)) return AGAIN;
-  // Further tries know themselves whether the job is paused, and what a person asks for runs all the same.
+  // Check the pause only for a first scheduled try. Retries have their own check, and a manual trigger runs even while
+  // the job is paused.
   const isOfSchedule = occasion.tryNumber === 1 && occasion.request === undefined;
   if (isOfSchedule && isSkipped(record, occasion.tick)) return { kind: 'paused' };
   if (record.run && !(await isOver(target, record.run, signal))) {
@@ -64,7 +65,7 @@ export async function begin(
   const delay = occasion.notBefore - clock.now();
   if (delay > 0) return { kind: 'too-soon', delay };
   const session = await unlessAborted(context.sessions.current(), signal);
-  // These requests may have taken long.
+  // Check again that the run is due, because the requests above may have been slow.
   if (!session || !isDue(target, occasion)) return AGAIN;
   const begun = await enter(target, record, session, occasion, signal);
   return begun ? { kind: 'begun', begun } : AGAIN;
@@ -91,33 +92,32 @@ async function isOver(
 }
 
 /**
- * Whether the run is in the record for longer than it may last. Then no process knows of it, even if its session is alive:
- * an edit or a restore of etcd has brought it back.
+ * Whether the run has been in the record for longer than it may last. If so, no process is executing it, even if its
+ * session is alive: an edit or an etcd restore has brought it back.
  */
 function isOverdue({ sighting, context }: ScheduleTarget, run: RunEntry): boolean {
   const now = context.parts.clock.now();
-  // That process began to count before the run was seen here, but its clock may be slower by the margin.
+  // The owner started its timer before we first saw the run, but its clock may be slower by up to the margin.
   return now - sighting.see(run.id, now) > (run.atMost + GRACE_MS) / (1 - MARGIN);
 }
 
-/** A run of this process. The record is known to name it. */
+/** A run that this process has started, and that is confirmed to be in the record. */
 export interface Begun {
   readonly attempt: Attempt;
   readonly run: RunEntry;
   readonly record: ScheduleRecord;
-  /** The last moment at which the record did not name it yet, on the monotonic clock. */
+  /** The last time at which the record is known not to have listed the run, on the monotonic clock. */
   readonly sentAt: number;
 }
 
 /**
- * Writes into the record that the run has begun, by compare-and-swap. If an answer is lost, it reads the
- * record and sends the write again until one of them is stored, or none can be any more. So it is known whether the run
- * has begun. The run is taken back if `signal` aborts meanwhile, if the tick is not due any more, if the session is
- * lost, or if the time of the run is up.
+ * Records the start of the run by compare-and-swap. If a response is lost, reads the record and retries until one of
+ * the writes is stored or none can be stored any more, so that the outcome is always known. The run is rolled back if
+ * `signal` aborts meanwhile, the tick is no longer due, the session is lost, or the run's time limit has passed.
  *
- * @param record - names no other run, or one that is over
- * @returns undefined if another process was faster, or if the run was taken back
- * @throws LeaseholdError of a refusal
+ * @param record - must list no other run, or one that has ended
+ * @returns undefined if another process was faster, or if the run was rolled back
+ * @throws LeaseholdError if the API server rejects a request
  */
 async function enter(
   target: ScheduleTarget,
@@ -197,8 +197,8 @@ async function enter(
 }
 
 /**
- * Finds out whether a write without an answer was stored. Returns the record if so, undefined if it may still be stored,
- * and `impossible` if another write was stored instead.
+ * Determines whether a write that got no response was stored. Returns the record if so, undefined if the write may
+ * still be stored, and `impossible` if another write was stored instead.
  */
 function whatBecame(
   read: LeaseOutcome,
@@ -215,12 +215,11 @@ function whatBecame(
 }
 
 /**
- * Ensures that a run has not begun and never will, if nobody knows whether the write that begins it was stored. It writes
- * the previous record again, so that the doubtful write conflicts or is undone, and others can run the tick. Sends a GET
- * and a PUT.
+ * Rolls back the start of a run whose write has an unknown outcome. Writes the previous record again, so that the
+ * earlier write either conflicts or is undone, and other processes can run the tick. Sends a GET and a PUT.
  *
  * @param before - the record before the run
- * @returns whether the run cannot begin any more; never rejects
+ * @returns whether the run can no longer start; never rejects
  */
 async function takeBack(
   target: ScheduleTarget,
@@ -243,7 +242,7 @@ async function takeBack(
     });
     return isOut ?? false;
   } catch {
-    // The write was refused, or somebody has edited the record: the session disowns the attempt instead.
+    // The write was rejected or the record was edited. The caller then marks the attempt as abandoned instead.
     return false;
   }
 }

@@ -12,7 +12,7 @@ const WHOLE_SECOND_MS = 1_000;
 export class JobClock {
   readonly #clock: Clock;
   #offset = 0;
-  /** Wall clock minus monotonic clock, at the last answer of the server. */
+  /** The wall clock minus the monotonic clock, at the last response from the API server. */
   #lead: number | undefined;
 
   constructor(clock: Clock) {
@@ -26,15 +26,15 @@ export class JobClock {
   }
 
   /**
-   * Whether the machine's clock was set since the last answer of the server. The new time does not count yet, but it may
-   * be right: a virtual machine that was paused learns only by it how much time has passed.
+   * Whether the machine's wall clock has jumped since the last response from the API server. The new time is not used
+   * yet, but it may be correct: after a virtual machine was paused, only the jump shows how much time has passed.
    */
   get wasSet(): boolean {
     return this.#step(this.#clock.wall()) !== 0;
   }
 
   /**
-   * Takes the server's time from an answer.
+   * Updates the offset from the server time in a response.
    *
    * @param sentAt - when the request was sent, on the monotonic clock
    */
@@ -43,18 +43,18 @@ export class JobClock {
     const before = this.#clock.now();
     const wall = this.#clock.wall();
     const now = this.#clock.now();
-    // The process was paused between these lines, so they cannot be compared.
+    // The process was paused between these clock readings, so they cannot be compared.
     if (now - before > TOLERANCE_MS) return;
     const ahead = serverTime - wall;
     const behind = serverTime + WHOLE_SECOND_MS - (wall - (now - sentAt));
-    // The answer may have taken long, so it limits the offset to a range. The previous offset stays if it is in there.
-    // Otherwise each answer would set the clock back to the beginning of the server's second.
+    // The response may have been slow, so it only bounds the offset to a range. Keep the previous offset if it is in
+    // that range. Otherwise each response would set the clock back to the start of the server's second.
     const isWrong = ahead > TOLERANCE_MS || behind < -TOLERANCE_MS;
     this.#offset = isWrong ? Math.min(behind, Math.max(ahead, this.now() - wall)) : 0;
     this.#lead = wall - now;
   }
 
-  /** By how much the machine's clock was set since then. */
+  /** How far the wall clock has jumped since the last response, or 0 if that is within the tolerance. */
   #step(wall: number): number {
     const lead = wall - this.#clock.now();
     const step = lead - (this.#lead ?? lead);
