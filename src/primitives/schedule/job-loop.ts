@@ -18,16 +18,16 @@ import { readSchedule, type ScheduleTarget } from './target.ts';
 import type { ScheduledRun } from './live-run.ts';
 import { perform } from './perform.ts';
 
-/** Processes wait for a random part of this time after a tick, so that most find it taken. */
+/** The maximum jitter after a tick. With it, most processes find the tick already taken and need not write. */
 const SPREAD_MS = 100;
-/** The shortest pause after the server's clock has shown that it is too early. */
+/** The minimum delay when the API server's clock shows that it is too early to run. */
 const CLOCK_PAUSE_MS = 500;
-/** Look again after this time, as the wall clock may be set. */
+/** The longest sleep between checks, because the wall clock may jump. */
 const LONGEST_SLEEP_MS = 60_000;
 
 /**
- * Runs a job at each tick, unless another process does. Between the ticks it runs what the record asks for: a further try
- * of a run that has failed, or a run that somebody has triggered.
+ * Runs a job at each tick, unless another process does. Between ticks it starts the extra runs that the record calls
+ * for: retries of a failed run, and manually triggered runs.
  */
 export class JobLoop {
   readonly #target: ScheduleTarget;
@@ -63,7 +63,7 @@ export class JobLoop {
     }
   }
 
-  /** The last tick before this process started, which it leaves to others. */
+  /** Returns the time up to which ticks count as already handled when this process starts. */
   async #before(): Promise<number> {
     const record = await readSchedule(this.#target, this.#stop);
     const now = this.#target.clock.now();
@@ -71,11 +71,11 @@ export class JobLoop {
     // Nothing was missed before the schedule was created.
     const made = Date.parse(record.lease.metadata.creationTimestamp ?? '');
     const handled = lastTick(record) ?? (Number.isNaN(made) ? now : made);
-    // Ticks during which no process ran are too late. They are not reported by every process that starts.
+    // Skip ticks that passed while no process was running, so that not every starting process reports them as missed.
     return this.#target.plan.catchUp === 'skip' ? Math.max(handled, now - LATE_MS) : handled;
   }
 
-  /** @returns the last tick that is done; undefined to look again */
+  /** @returns the last tick that has been handled, or undefined if the caller should check again */
   async #handle(due: number): Promise<number | undefined> {
     const { plan } = this.#target;
     if (this.#isLate(due)) {
@@ -110,18 +110,18 @@ export class JobLoop {
     }
   }
 
-  /** As {@link #handle}, for a run besides those of the ticks. */
+  /** Like {@link #handle}, for a retry or a triggered run. */
   async #runExtra(): Promise<number | undefined> {
     const choose = (record: ScheduleRecord, now: number) => this.#extraIn(record, now);
     const beginning = await begin(this.#target, choose, this.#stop);
     if (beginning.kind === 'begun') return this.#perform(beginning.begun);
     if (beginning.kind === 'running') await this.#whileRunning(beginning.run);
-    // The loop sleeps until then, so that it can still answer a request.
+    // Pause only briefly. The main loop sleeps for the remaining time, and can still react to a trigger meanwhile.
     if (beginning.kind === 'too-soon') await this.#pauseAtLeast(0);
     return undefined;
   }
 
-  /** What the record asks for besides the ticks, as far as this process knows. */
+  /** The pending retry or triggered run, according to the cached record. */
   #extra(): Occasion | undefined {
     const { view, ticks, clock } = this.#target;
     const lease = view.state()?.lease;
@@ -143,7 +143,7 @@ export class JobLoop {
     return requestedRun(record, plan, now) ?? nextTry(record, plan);
   }
 
-  /** Runs the work. A tick that was due meanwhile is missed, as in processes that have looked at it. */
+  /** Runs the work. A tick that became due during the run counts as missed, as it does in the other processes. */
   async #perform(begun: Begun): Promise<number> {
     const { ticks, clock, plan } = this.#target;
     const { tick } = begun.run;
@@ -160,8 +160,8 @@ export class JobLoop {
   }
 
   /**
-   * Sleeps until the tick, or until the machine's clock was set, after which another tick may be next. Ends sooner if the
-   * record asks for a run.
+   * Sleeps until the tick. Wakes early if the wall clock jumps, which may change the next tick, or if the record calls
+   * for an extra run.
    */
   async #sleepUntil(tick: number | undefined): Promise<void> {
     const { clock } = this.#target;
@@ -172,15 +172,15 @@ export class JobLoop {
       const isNews = (): boolean => (this.#extra()?.notBefore ?? Infinity) !== at;
       await this.#pauseUntil(isNews, Math.min(left, LONGEST_SLEEP_MS));
       if (!clock.wasSet) continue;
-      // Only the server can tell what time it is.
+      // The wall clock has jumped, so get the time from the API server.
       await readSchedule(this.#target, this.#stop);
       return;
     }
   }
 
   /**
-   * Waits until the run is over, but no longer than one TTL, after which its process may be known to be dead, nor than
-   * until the next tick.
+   * Waits until the run ends, but not past the next tick. Waits at most one TTL, after which the run's process may be
+   * proven dead.
    */
   async #whileRunning({ id, ttl }: RunEntry): Promise<void> {
     const { view, ticks, clock } = this.#target;
@@ -190,7 +190,7 @@ export class JobLoop {
     await this.#pauseUntil(isOver, Math.min(ttl * 1_000, left));
   }
 
-  /** Pauses until a change of the record makes this true, but no longer than `delay` milliseconds. */
+  /** Waits until a change of the record makes `isOver` true, but for at most `delay` milliseconds. */
   async #pauseUntil(isOver: () => boolean, delay: number): Promise<void> {
     const { view, context } = this.#target;
     const over = new AbortController();
@@ -205,13 +205,16 @@ export class JobLoop {
     unlink();
   }
 
-  /** Each answer of the server may set a clock back by up to a second that is ahead, so a short pause would repeat. */
+  /**
+   * Sleeps for at least `CLOCK_PAUSE_MS`. Each response can set a fast clock back by up to a second, so shorter sleeps
+   * would keep repeating.
+   */
   #pauseAtLeast(delay: number): Promise<void> {
     const { clock } = this.#target.context.parts;
     return pause(clock, Math.max(CLOCK_PAUSE_MS, delay), this.#stop);
   }
 
-  /** Reports a tick that is not run; without a reason, as the job is paused. */
+  /** Reports a tick that is not run. No `reason` means that the job is paused. */
   #missed(due: number, reason?: 'late' | 'running'): void {
     const { name, context } = this.#target;
     const tick = { schedule: name.original, tick: new Date(due).toISOString() };

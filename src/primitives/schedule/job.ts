@@ -20,7 +20,7 @@ import { Trouble } from '../../kube/lease/trouble.ts';
 import { JobClock } from './job-clock.ts';
 import { planOf, type OnceOptions } from './options.ts';
 
-/** How long a change of the schedule is tried after it was read. `close()` waits for it. */
+/** How long an update of the schedule is retried after the first read. `close()` waits for it. */
 const PATIENCE_MS = 10_000;
 
 export interface RunOptions {
@@ -29,7 +29,7 @@ export interface RunOptions {
 }
 
 export interface PauseOptions extends RunOptions {
-  /** For people: `leasehold describe` shows it. At most 256 characters. */
+  /** The reason for the pause, shown by `leasehold describe`. At most 256 characters. */
   readonly reason?: string;
 }
 
@@ -90,13 +90,13 @@ export class ScheduledJob {
   }
 
   /**
-   * Runs `work` once, for the latest tick, unless another process has. Use it in programs that something else starts on
-   * time. With `retries`, a further call tries a failed tick again, in any process and without `backoff`.
+   * Runs `work` once, for the latest tick, unless another process has. Use it in programs that an external scheduler
+   * starts. With `retries`, another call retries a failed tick, in any process and without `backoff`.
    *
-   * @returns undefined if another process has run this tick, runs it or an earlier one, or has started a run less than
-   * `atLeast` ago, or if the job is paused
+   * @returns undefined if another process has run this tick, is running it or an earlier one, or has started a run less
+   *   than `atLeast` ago, or if the job is paused
    * @throws the error of `work`; LeaseholdError `TIMEOUT` if it took longer than `atMost`, `LOST`, `ABORTED`, or as
-   * {@link ScheduledJob.run}
+   *   {@link ScheduledJob.run}
    */
   tryRun<T>(
     work: ((run: ScheduledRun) => T | Promise<T>) & Ended<T>,
@@ -113,10 +113,10 @@ export class ScheduledJob {
   }
 
   /**
-   * Lets all processes skip the ticks of this job, until somebody calls {@link ScheduledJob.resume}. A run that has
-   * begun goes on. Processes of version 0.1.0 ignore this. Sends two GETs and one PUT.
+   * Makes all processes skip the ticks of this job until {@link ScheduledJob.resume} is called. A run that has already
+   * started continues. Processes of version 0.1.0 ignore the pause. Sends two GETs and one PUT.
    *
-   * @throws as {@link ScheduledJob.run}; also `ABORTED`, and `API_UNREACHABLE` if it is unknown whether it was done
+   * @throws as {@link ScheduledJob.run}; also `ABORTED`, and `API_UNREACHABLE` if the outcome is unknown
    */
   async pause({ reason = '', ...options }: PauseOptions = {}): Promise<void> {
     checkReason(reason);
@@ -134,9 +134,9 @@ export class ScheduledJob {
   }
 
   /**
-   * Asks the processes in {@link ScheduledJob.run} to run the job once, at once. One of them does, also if the job is
-   * paused. If another run goes on, they wait for its end, for up to a minute. Resolves when the request is stored.
-   * Sends two GETs and one PUT.
+   * Requests one immediate run from the processes that are in {@link ScheduledJob.run}. One of them runs the job, even
+   * if it is paused. If another run is in progress, they wait up to a minute for it to end. Resolves when the request
+   * is stored. Sends two GETs and one PUT.
    *
    * @throws as {@link ScheduledJob.pause}
    */
@@ -148,7 +148,7 @@ export class ScheduledJob {
     });
   }
 
-  /** Which process runs the job: see {@link Lock.status}. */
+  /** Reports which process is running the job: see {@link Lock.status}. */
   async status(options: StatusOptions = {}): Promise<Status> {
     const { context, name, plan, clock } = this.#target;
     const idle = newSchedule(name, context.api.namespace, plan, clock.now());
@@ -198,7 +198,7 @@ export class ScheduledJob {
     const choose = (record: ScheduleRecord, now: number): Occasion | undefined => {
       const due = ticks.latest(now);
       const first = due === undefined ? undefined : firstTry(record, plan, due, now);
-      // The caller decides when to try, so it is never too late, nor too early for the next try.
+      // The caller controls the timing, so neither the deadline for a late start nor the retry backoff applies.
       return first ? { ...first, until: Infinity } : nextTry(record, { ...plan, backoff: 0 });
     };
     for (;;) {
@@ -248,7 +248,7 @@ export class Schedules {
     return new ScheduledJob(target, { closing: this.#closing.signal, alive: this.#alive });
   }
 
-  /** Stops all work. Resolves when it has ended and its end is stored. */
+  /** Stops all jobs. Resolves when their work has ended and the outcomes are stored. */
   async close(): Promise<void> {
     this.#closing.abort(closed());
     await Promise.allSettled(this.#alive);

@@ -5,7 +5,7 @@ import type { RunOutcome } from '../../protocol/schedule.ts';
 import { resultOf } from '../../util/work-result.ts';
 import type { Begun } from './begin.ts';
 
-/** How long after `atMost` a run may still end in order. */
+/** The grace period after `atMost`, in which the work can still stop cleanly. */
 export const GRACE_MS = 5_000;
 
 /** One run of a job, as its work sees it. */
@@ -18,7 +18,7 @@ export interface ScheduledRun {
   readonly fence: bigint;
   /** 1 for the first try of this tick, 2 for the first of its `retries`. */
   readonly tryNumber: number;
-  /** Whether no other run can have started, by this process's clock. */
+  /** Whether this run is still exclusive: by this process's clock, no other run can have started. */
   readonly valid: boolean;
   /**
    * Aborts when the work has to stop, with a {@link LeaseholdError}: `TIMEOUT` after `atMost`, `LOST` if the session was
@@ -71,7 +71,7 @@ export class LiveRun implements ScheduledRun {
   }
 
   /**
-   * Runs the work. Resolves when it has ended, or a while after its time was up.
+   * Runs the work. Resolves when it has ended, or at the latest `GRACE_MS` after its time limit.
    *
    * @param stop - aborts if the program stops the run
    */
@@ -80,7 +80,7 @@ export class LiveRun implements ScheduledRun {
     stop: AbortSignal,
   ): Promise<End<T>> {
     const { session } = this.#begun.attempt;
-    // Runs as part of the work, as listeners of its signal may close the client; see `Works`.
+    // Bound to the async context of the work, because abort listeners may close the client.
     const look = AsyncResource.bind((): void => this.#look(stop));
     const left = this.#until - this.#clock.now();
     const outOfTime: PromiseWithResolvers<void> = Promise.withResolvers();
@@ -92,7 +92,7 @@ export class LiveRun implements ScheduledRun {
     for (const signal of signals) signal.addEventListener('abort', look, { once: true });
     try {
       look();
-      // The time of the run may be up before the work has started.
+      // The run may have timed out or been stopped before the work could start.
       if (this.signal.aborted) return this.#end<T>(undefined, undefined);
       const working = resultOf(() => work(this));
       const ended = working.then(

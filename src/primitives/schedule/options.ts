@@ -21,11 +21,11 @@ export interface OnceOptions {
   /** `'last'` runs the latest tick at which no process could run, as soon as possible. The default is `'skip'`. */
   readonly catchUp?: 'skip' | 'last';
   /**
-   * How often a tick is tried again, in any process, if its run fails or is stopped, or if its process dies: up to 100
-   * times. A further try begins before the next tick, and before `atMost` is over. Default: 0.
+   * How many times a tick is retried, in any process, if its run fails or is stopped, or if its process dies: up to
+   * 100. A retry starts before the next tick, and before `atMost` has passed. Default: 0.
    */
   readonly retries?: number;
-  /** The pause after a first try that has failed. It doubles with each further one. The default is 10 s. */
+  /** The delay before the first retry. It doubles with each further retry. The default is 10 s. */
   readonly backoff?: Duration;
 }
 
@@ -33,10 +33,10 @@ const SHORTEST_MS = 1_000;
 const LONGEST_RUN_MS = 168 * 3_600_000;
 const MOST_RETRIES = 100;
 const BACKOFF = '10s';
-/** Ticks of a cron expression may have different distances, so several of them are examined. */
+/** How many ticks are sampled to find the shortest interval, because the intervals of a cron expression can vary. */
 const SAMPLE = 20;
 
-/** Expressions that a warning was given of. */
+/** The cron expressions for which a warning has already been emitted. */
 const told = new Set<string>();
 
 /**
@@ -68,7 +68,7 @@ export function planOf(
       `leasehold: job ${name}: 1 is Monday in ${JSON.stringify(cron)}, and Sunday in Quartz: write names, such as MON`,
     );
   }
-  // The program may be written in JavaScript.
+  // Validate at run time, because JavaScript callers have no type checks.
   if (!['skip', 'last'].includes(catchUp)) refuse(`catchUp is 'skip' or 'last'`);
   const every = options.every === undefined ? undefined : milliseconds(options.every, 'every');
   if (every !== undefined && (every < SHORTEST_MS || !Number.isInteger(every))) {

@@ -13,30 +13,30 @@ import { withPausing, withRequest } from '../../protocol/schedule-writes.ts';
 import { compareAndSwap, type Workshop } from '../../kube/lease/compare-and-swap.ts';
 import { foundBy } from '../../kube/status-error.ts';
 
-/** A scheduled job, as the user saw it. */
+/** A snapshot of a scheduled job, as shown to the user. */
 export interface ShownJob {
   readonly record: ScheduleRecord;
   /** The API server's clock: milliseconds since the epoch. */
   readonly now: () => number;
 }
 
-/** `already`: the job was as wanted. `missing`: it has no Lease any more. */
+/** `already`: the job was already in the requested state. `missing`: its Lease no longer exists. */
 export type JobChange = 'changed' | 'already' | 'missing';
 
 export type RequestOutcome =
   /** `run` is undefined if its entry was replaced before this process saw it. */
   | { readonly kind: 'began'; readonly run: Pick<RunEntry, 'process' | 'tick'> | undefined }
-  /** No process could begin the run in time, and none will, as the request was withdrawn. */
+  /** No process started the run in time, and none will, because the request was withdrawn. */
   | { readonly kind: 'not-begun' };
 
 const LOOK_EVERY_MS = 200;
 
 /**
- * Finds the schedule of a job. Sends one GET.
+ * Reads the schedule of a job. Sends one GET.
  *
- * @param name - the name of its Lease
- * @returns undefined if there is none
- * @throws LeaseholdError `FOREIGN_LEASE` or `UNREADABLE_RECORD`, or if it cannot be read
+ * @param name - the name of the job's Lease
+ * @returns undefined if the Lease does not exist
+ * @throws LeaseholdError `FOREIGN_LEASE` or `UNREADABLE_RECORD`, or if the read fails
  */
 export async function findJob(
   { api, clock }: Pick<Workshop, 'api' | 'clock'>,
@@ -50,12 +50,13 @@ export async function findJob(
 }
 
 /**
- * Pauses or resumes a job. While it is paused, no process begins one of its ticks. A run that has begun goes on.
+ * Pauses or resumes a job. While it is paused, no process starts a scheduled run. A run that has already started
+ * continues.
  *
- * @param name - the name of its Lease
- * @param at - the present time by the API server's clock
- * @param wanted - who pauses it, and why; undefined to resume it
- * @throws LeaseholdError if the write fails, or its result is unknown
+ * @param name - the name of the job's Lease
+ * @param at - the current time by the API server's clock
+ * @param wanted - the user and the reason for the pause; undefined to resume
+ * @throws LeaseholdError if the write fails, or its outcome is unknown
  */
 export function setPaused(
   workshop: Workshop,
@@ -79,12 +80,12 @@ export function setPaused(
 }
 
 /**
- * Asks the processes that run a job to run it once. The first one that sees the request begins the run. If somebody else's
- * request is still open, the run is for both.
+ * Requests a single run of a job. The first process that sees the request starts the run. If another request is still
+ * pending, one run serves both.
  *
- * @param name - the name of its Lease
- * @returns the request that is in the record; undefined if the job has no Lease any more
- * @throws LeaseholdError if the write fails, or its result is unknown
+ * @param name - the name of the job's Lease
+ * @returns the request that is in the record; undefined if the job's Lease no longer exists
+ * @throws LeaseholdError if the write fails, or its outcome is unknown
  */
 export function requestRun(
   workshop: Workshop,
@@ -96,7 +97,7 @@ export function requestRun(
     const record = known(parseSchedule(lease));
     const isOpen = record.request && request.at - record.request.at <= LATE_MS;
     if (isOpen) return { result: record.request };
-    // It was written, and a process has begun the run, before its answer was lost.
+    // The response was lost, but the request was stored and a process has already started the run.
     if (inDoubt && runOf(record, request)) return { result: request };
     return {
       write: () => workshop.api.replace(withRequest(record, request)),
@@ -106,7 +107,8 @@ export function requestRun(
 }
 
 /**
- * Waits until a process has begun the run, for as long as the request is open. Then withdraws it. Sends a GET every 200 ms.
+ * Waits until a process has started the requested run. Withdraws the request if it expires first. Sends a GET every 200
+ * ms.
  *
  * @throws LeaseholdError if the Lease cannot be read or written
  */
@@ -141,7 +143,10 @@ function runOf(record: ScheduleRecord | undefined, { id }: RunRequest) {
   return [record.run, record.last, ...record.earlier].find((run) => run?.request === id);
 }
 
-/** @throws LeaseholdError `UNREADABLE_RECORD` if a newer version has written it, which this one never changes */
+/**
+ * @throws LeaseholdError `UNREADABLE_RECORD` if a newer version of leasehold wrote the record; this version must not
+ *   change it
+ */
 function known(record: ScheduleRecord): ScheduleRecord {
   if (!record.isNewer) return record;
   throw new LeaseholdError(

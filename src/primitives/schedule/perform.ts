@@ -5,13 +5,13 @@ import { LiveRun, type End, type ScheduledRun } from './live-run.ts';
 import { parseSchedule, startOf, type LastRun } from '../../protocol/schedule.ts';
 import { withEnd } from '../../protocol/schedule-writes.ts';
 
-/** How much of an error of the work the record contains. Logs contain all of it. */
+/** The maximum length of an error message stored in the record. Logs have the full message. */
 const MOST_MESSAGE_CHARACTERS = 512;
 
 /**
- * Runs the work, stores how it has ended, and reports both as events.
+ * Runs the work, stores its outcome, and emits events for its start and end.
  *
- * @throws LeaseholdError if the API server refuses to store the end
+ * @throws LeaseholdError if the API server rejects the write of the outcome
  */
 export async function perform<T>(
   target: ScheduleTarget,
@@ -45,10 +45,10 @@ export async function perform<T>(
 }
 
 /**
- * Stores how the run has ended, if the record still names the run. Sends one PUT.
+ * Stores the outcome of the run, if the record still lists the run. Sends one PUT.
  *
- * @returns whether the end is stored
- * @throws LeaseholdError of a refusal
+ * @returns whether the outcome is stored
+ * @throws LeaseholdError if the API server rejects the write
  */
 async function finish(
   target: ScheduleTarget,
@@ -66,7 +66,7 @@ async function finish(
   const isOurs = (one: LastRun | undefined): boolean =>
     one?.tick === run.tick && one.session === run.session && one.outcome === end.outcome;
   attempt.leave();
-  /** Undefined as long as the record may still name the run. */
+  /** Undefined while the record may still list the run. */
   let isWritten: boolean | undefined;
   try {
     isWritten = await writeOutcome(target, attempt.session, begun, stop, (lease) => {
@@ -82,7 +82,8 @@ async function finish(
     });
     return isWritten ?? false;
   } finally {
-    // If the record still names the run, the session disowns it, so that others can go on.
+    // If the record may still list the run, mark the attempt as abandoned, so that other processes can start the next
+    // run.
     if (isWritten === undefined) attempt.disown('its end could not be written down');
     else attempt.gone();
   }

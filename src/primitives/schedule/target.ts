@@ -25,7 +25,7 @@ export interface ScheduleContext {
   readonly deaths: Deaths;
   readonly works: Works;
   readonly status: StatusReader;
-  /** The name of this process for people. */
+  /** The display name of this process. */
   readonly identity: string;
 }
 
@@ -35,10 +35,10 @@ export interface ScheduleTarget {
   readonly plan: Plan;
   readonly ticks: Ticks;
   readonly clock: JobClock;
-  /** Since when this process has seen the same run in the record. */
+  /** Tracks how long this process has seen the same run in the record. */
   readonly sighting: Sighting;
   readonly trouble: Trouble;
-  /** What this process knows of the record. It is watched while the job runs. */
+  /** The cached view of the record, which is watched while the job loop runs. */
   readonly view: LeaseView;
 }
 
@@ -47,7 +47,7 @@ export interface ScheduleTarget {
  * server cannot be reached.
  *
  * @returns undefined if `signal` has aborted
- * @throws LeaseholdError `FOREIGN_LEASE`, `UNREADABLE_RECORD`, or of a refusal
+ * @throws LeaseholdError `FOREIGN_LEASE`, `UNREADABLE_RECORD`, or a rejection by the API server
  */
 export async function readSchedule(
   target: ScheduleTarget,
@@ -65,13 +65,13 @@ export async function readSchedule(
     }
     const created = await create(target);
     if (created.kind === 'done') return parseSchedule(created.body);
-    // The next read shows whether another process has created it, or this one after all.
+    // The next read shows whether the schedule exists now, created by another process or by this request after all.
     if (!isConflict(created)) await target.trouble.wait(created, 'create', signal);
   }
   return undefined;
 }
 
-/** The new schedule names no run, so it does no harm if it is stored late. */
+/** Creates the schedule. It lists no run, so it does no harm if the CREATE takes effect late. */
 function create(target: ScheduleTarget): Promise<LeaseOutcome> {
   const { name, plan, context } = target;
   const { api, parts } = context;
@@ -79,7 +79,7 @@ function create(target: ScheduleTarget): Promise<LeaseOutcome> {
   return timed(target, () => api.create(lease));
 }
 
-/** Passes the server's time in each answer to the clock. */
+/** Sends a request, and passes the server time of the response to the job clock. */
 async function timed(
   { clock, context }: ScheduleTarget,
   send: () => Promise<LeaseOutcome>,
@@ -90,16 +90,19 @@ async function timed(
   return outcome;
 }
 
-/** Without a valid session, others find out by themselves that the run is over. */
+/**
+ * A short timeout is enough without a valid session, because other processes then detect on their own that the run has
+ * ended.
+ */
 const LONGEST_WITHOUT_SESSION_MS = 1_000;
 
 /**
- * Writes what became of a run, by compare-and-swap. Retries while the API server cannot be reached, but for one TTL at
- * most after `stop` has aborted, or for a shorter time if the session is lost.
+ * Writes the outcome of a run by compare-and-swap. Retries while the API server cannot be reached. After `stop` has
+ * aborted, retries for at most one TTL, or for less if the session is lost.
  *
- * @param known - the record is read first if undefined
- * @returns undefined if the time was up
- * @throws LeaseholdError of a refusal
+ * @param known - the last known record; if undefined, the record is read first
+ * @returns undefined on timeout
+ * @throws LeaseholdError if the API server rejects a request
  */
 export async function writeOutcome(
   { context, name, trouble }: ScheduleTarget,

@@ -4,19 +4,21 @@ import { builtins } from '../../util/builtins.ts';
 const MOST_OF_MEAN = 1.2;
 
 /**
- * Which member each shard belongs to: a pure function of who is there, whatever order they are named in,
- * so that all who know the same members agree without a word.
+ * Assigns each shard to a member. The result depends only on the set of members, not on their order, so processes that
+ * know the same members agree without communicating.
  *
- * Consistent hashing with bounded loads (Mirrokni, Thorup and Zadimoghaddam, "Consistent Hashing with
- * Bounded Loads", 2016), on rendezvous hashing in place of a ring. Each member ranks all shards, and each
- * shard goes to the member that ranks it highest; whoever has more than its bound gives up those that it
- * ranks lowest to the next. The ranking of a member is a random order of the shards and not a hash of
- * each by itself: so each has as many good ranks as every other, the loads are half as uneven to begin
- * with, and few shards ever meet a bound. Only those are moved by the coming or going of others.
+ * This is consistent hashing with bounded loads (Mirrokni, Thorup and Zadimoghaddam, "Consistent Hashing with Bounded
+ * Loads", 2016), with rendezvous hashing instead of a ring. Each member ranks all shards, and each shard goes to the
+ * member that ranks it highest. A member that exceeds its bound passes its lowest-ranked shards to the next best
+ * member.
  *
- * @param members - ids, each once
- * @param count - how many shards there are
- * @returns the member of each shard; nothing if there are no members
+ * A member's ranking is a random permutation of the shards, rather than an independent hash per shard. So all members
+ * have equally many high ranks, which halves the initial imbalance, and few shards are displaced by a bound. Only those
+ * shards can move between two members when a third one joins or leaves.
+ *
+ * @param members - unique member ids
+ * @param count - the number of shards
+ * @returns the member id for each shard; empty if there are no members
  */
 export function assign(members: readonly string[], count: number): readonly string[] {
   if (members.length === 0) return [];
@@ -56,14 +58,14 @@ export function assign(members: readonly string[], count: number): readonly stri
   return owners;
 }
 
-/** The most shards of one member: 1.2 times the mean, but enough to place all shards. */
+/** The maximum number of shards per member: 1.2 times the mean, but at least enough to assign all shards. */
 export function mostPerMember(members: number, count: number): number {
   return Math.max(Math.ceil(count / members), Math.floor((MOST_OF_MEAN * count) / members));
 }
 
 /**
- * How high a member ranks each shard. This is the shard's place in a random order that is seeded
- * with the member's id, plus a fraction, as several members may rank it in the same place.
+ * A member's rank for each shard: the shard's position in a random permutation seeded with the member's id, plus a
+ * random fraction that breaks ties between members.
  */
 function ranksOf(id: string, count: number): Float64Array {
   const random = randomOf(id);

@@ -40,26 +40,25 @@ export interface TendingContext {
   readonly lockOf: (shard: number) => Lock;
 }
 
-/** How long to watch each lock, so that a missing next owner does not delay the others. */
+/**
+ * How long one lock is watched at a time, so that a shard whose next owner never queues does not delay other handovers.
+ */
 const LOOK_MS = 5_000;
-/** With this interval a member starts a hundred shards a second. */
+/** The interval between shard starts, which limits a member to 100 starts per second. */
 const APART_MS = 10;
-/** The delay before work that failed runs again. It doubles each time. */
+/** The initial backoff before failed work is restarted. It doubles each time. */
 const FIRST_RETRY_MS = 1_000;
 const MOST_RETRY_MS = 60_000;
-/** Work that ran this long counts as successful: the next delay is short again. */
+/** If the work ran for this long before it failed, the backoff is reset. */
 const STEADY_MS = 60_000;
 
 /**
- * One shard that is this member's: waits for its lock, runs the work while it holds it, until the shard goes
- * elsewhere or is lost.
+ * Runs one shard that is assigned to this member.
  *
- *     rest while others own it --> wait for the lock
- *     wait for the lock --granted--> work --end()--> release to whoever waits
- *          |                          |  ^
- *          |                     move()  keep()
- *          |                          v  |
- *          '--move(), end()--> over   wait until the next owner waits --> end
+ * 1. During the startup delay, waits while another member owns the shard.
+ * 2. Waits for the shard's lock. `move()` or `end()` cancels this wait.
+ * 3. Runs the work while it holds the lock. `end()` stops the work and releases the lock.
+ * 4. After `move()`, keeps working until the next owner queues for the lock, and then ends. `keep()` cancels the move.
  */
 export class Tending {
   readonly shard: number;
@@ -72,7 +71,7 @@ export class Tending {
   #moving: AbortController | undefined;
   #retry = FIRST_RETRY_MS;
 
-  /** @param rest - until this aborts, it takes the shard over from nobody */
+  /** @param rest - the startup delay: until this aborts, the shard is taken only if it is free */
   constructor(context: TendingContext, shard: number, rest: AbortSignal) {
     this.shard = shard;
     this.#context = context;
@@ -80,17 +79,18 @@ export class Tending {
     this.over = this.#tend();
   }
 
-  /** The shard belongs to this member again. */
+  /** Cancels a pending move, because the shard is assigned to this member again. */
   keep(): void {
     this.#moving?.abort();
     this.#moving = undefined;
   }
 
   /**
-   * The shard belongs to another member. The work continues until that member waits for it.
+   * Hands the shard over, because it is now assigned to another member. The work continues until that member queues for
+   * the lock.
    *
-   * @param isMember - if given, a wait for the lock goes on while its holder is no member. That one may be dead, and the
-   * next owner would need another ttl to find out.
+   * @param isMember - if given, a pending wait for the lock continues while its holder is not a member. That holder may
+   *   be dead, and the next owner would need another TTL to detect it.
    */
   move(reason: LeaseholdError, isMember?: (session: string) => boolean): void {
     if (!this.holds && !isMember) {
@@ -110,7 +110,7 @@ export class Tending {
     });
   }
 
-  /** Asks the work to stop, or ends the wait for the lock. */
+  /** Signals the work to stop, or cancels the wait for the lock. */
   end(reason: LeaseholdError): void {
     this.#stop.abort(reason);
   }
@@ -129,7 +129,7 @@ export class Tending {
         await this.#lock.run((held) => this.#own(held), { signal });
         break;
       } catch (error) {
-        // The run starts the shard again if it still belongs to this member.
+        // After a loss, `ShardsRun` starts a new worker if the shard is still assigned to this member.
         if (isLeaseholdError(error, 'LOST') || isLeaseholdError(error, 'CLOSED')) break;
         if (isAborted(signal)) break;
         await this.#failed(error, signal);
@@ -168,7 +168,7 @@ export class Tending {
       // The work is done. Keep the lock, so that no other member starts it again.
       await firstAbort(signal);
     } catch (error) {
-      // After it was asked to stop, an error is a normal way to end.
+      // An error is expected once the work has been told to stop.
       if (signal.aborted) return;
       if (clock.now() - startedAt >= STEADY_MS) this.#retry = FIRST_RETRY_MS;
       await this.#failed(error, signal);
@@ -185,7 +185,7 @@ export class Tending {
   }
 }
 
-/** Resolves when nobody owns a shard, or when one of the signals aborts. */
+/** Resolves when the shard has no owner, or when one of the signals aborts. */
 async function untilFree(
   { api, parts }: TendingContext,
   lock: string,
@@ -220,13 +220,14 @@ async function untilNoStrangerHolds(
     const holders = recordIn(state?.lease)?.holders ?? [];
     return !state || holders.some(({ session }) => !isMember(session));
   };
-  // The holder may become a member again, which does not change the lock.
+  // Poll as well, because the holder may rejoin the group without any change to the lock.
   while (!signal.aborted && mayBeStranger()) await wakeup.sleep(parts.clock, LOOK_MS);
   view.stopWatch();
 }
 
 /**
- * Resolves when the next owner of a shard waits for its lock, so that a handover leaves no gap, or when `signal` aborts.
+ * Resolves when the next owner of a shard has queued for its lock, or when `signal` aborts. Waiting for that keeps the
+ * handover free of gaps.
  */
 async function untilAwaited(
   { api, parts, handovers }: TendingContext,

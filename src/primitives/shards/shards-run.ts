@@ -7,23 +7,26 @@ import { assign } from './assign.ts';
 import type { MemberOptions } from './shards.ts';
 import { Tending, type TendingContext } from './shard-worker.ts';
 
-/** Members that start together wait this long, so that the first one does not take all shards. */
+/** The startup delay of a member, so that the first of several members that start together does not take all shards. */
 const FIRST_REST_MS = 1_000;
-/** Within this time, a thousand clients connect to a new member. */
+/** The startup delay of a member that has clients. It is long enough for a thousand clients to connect. */
 const CLIENTS_MS = 2_000;
-/** If its Pod was deleted by force, the process has ended by then. */
+/**
+ * The delay before rejoining after the session was deleted. If the Pod was force-deleted, the process is killed within
+ * this time.
+ */
 const AFTER_DELETION_MS = 2_000;
-/** How long a leaving member keeps a shard while its next owner does not wait for it. */
+/** How long a leaving member keeps a shard if the next owner does not queue for it. */
 const PATIENCE_MS = 10_000;
 /**
- * The same where the next owner begins at once with what is free. If the Pod is gone, the kubelet kills after 2 s, in which
- * a busy machine must have released all.
+ * The same timeout for members with clients, where the next owner takes a free shard immediately. It is short because
+ * the kubelet kills a force-deleted Pod after 2 s, and even a busy machine must have released all shards by then.
  */
 const PATIENCE_WITH_CLIENTS_MS = 500;
 
 /**
- * One running member. It joins the group, computes its shards whenever the members change, and tends these. If it
- * learns of a change late, a shard starts late. Exclusivity depends only on the locks.
+ * One running member. It joins the group, recomputes its shards whenever the members change, and runs a worker for
+ * each. A late membership update only delays the start of a shard: exclusivity depends only on the locks.
  */
 export class ShardsRun {
   readonly #context: TendingContext;
@@ -33,7 +36,7 @@ export class ShardsRun {
   readonly #wakeup = new Wakeup();
   readonly #options: MemberOptions;
   #membership: Membership | undefined;
-  /** Aborts when it may take shards over from others. */
+  /** Aborts when the startup delay has ended, so that this member may take over shards from others. */
   #rest = new AbortController();
   #cancelRest: () => void = () => undefined;
   #assigned: { readonly members: string; readonly mine: ReadonlySet<number> } | undefined;
@@ -48,7 +51,7 @@ export class ShardsRun {
   /**
    * Resolves when `stop` has aborted, all work has ended and all shards are released.
    *
-   * @throws LeaseholdError if the API server refuses the member for good
+   * @throws LeaseholdError if the API server permanently rejects the join
    */
   async run(stop: AbortSignal): Promise<void> {
     stop.addEventListener('abort', this.#wakeup.wake);
@@ -58,7 +61,8 @@ export class ShardsRun {
         this.#membership = await this.#join(stop);
         if (!this.#membership) break;
         await this.#tendWhile(this.#membership, stop);
-        // Others would leave shards to a member that ends soon.
+        // The session was deleted, so this process may be killed soon. Delay rejoining, or others would hand shards to
+        // it.
         if ((await this.#membership.withdraw()) && this.#isAnybodyElse) {
           await pause(this.#context.parts.clock, AFTER_DELETION_MS, stop);
         }
@@ -96,12 +100,13 @@ export class ShardsRun {
       await this.#wakeup.wait();
     }
     if (stop.aborted) return;
-    // It keeps the shards that it holds and joins again. It gives up those that it waits for, as others may own them.
+    // The membership was lost. Keep the held shards and rejoin, but cancel pending waits, because those shards may be
+    // reassigned.
     const reason = this.#aborted('the membership of its owner was lost');
     for (const tending of this.#tended.values()) if (!tending.holds) tending.end(reason);
   }
 
-  /** Undefined until the group is known and includes this member. */
+  /** The shards assigned to this member. Undefined until the group is known and includes this member. */
   #mine(me: string): ReadonlySet<number> | undefined {
     const { takesPart = () => true } = this.#options;
     const members = this.#group.known?.filter(takesPart);
@@ -123,7 +128,8 @@ export class ShardsRun {
   }
 
   #tend(mine: ReadonlySet<number>): void {
-    // The others do not have these shards, so no next owner would ever come.
+    // False if the group uses a different shard count. No next owner would ever queue then, so stop instead of handing
+    // over.
     const isOursToCount = this.#assigned?.members !== '';
     const isMember = this.#options.hasClients ? this.#isMember : undefined;
     for (const [shard, tending] of this.#tended) {
@@ -134,7 +140,7 @@ export class ShardsRun {
     }
     const isAlone = mine.size === this.#count;
     if (this.#options.hasClients && isAlone) this.#rest.abort();
-    // Those with clients begin with what nobody owns.
+    // During the startup delay, only members with clients start workers, which take only free shards.
     if (!this.#options.hasClients && !this.#rest.signal.aborted) return;
     for (const shard of mine) if (!this.#tended.has(shard)) this.#begin(shard);
   }
@@ -149,7 +155,10 @@ export class ShardsRun {
     });
   }
 
-  /** Leaves the group, so that the others queue for its shards, and releases each shard when its next owner waits. */
+  /**
+   * Leaves the group, so that other members queue for this member's shards, and releases each shard once its next owner
+   * has queued.
+   */
   async #leave(stop: AbortSignal): Promise<void> {
     this.#cancelRest();
     const reason = this.#endOf(stop);
@@ -192,11 +201,11 @@ export class ShardsRun {
 }
 
 /**
- * The members that share the shards. Empty if earlier members state another number of shards, as
- * then a shard means something else to them.
+ * The ids of the members that share the shards. Empty if the oldest member declares a different shard count, because
+ * shard numbers then have a different meaning.
  */
 function idsOf(members: readonly Member[], count: number): string[] {
-  // One that states no number has no shards.
+  // Ignore members that declare no shard count.
   const owners = members.filter(({ metadata }) => typeof metadata.shards === 'number');
   const [first] = owners.sort(byArrival);
   if (first?.metadata.shards !== count) return [];

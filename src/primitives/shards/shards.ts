@@ -26,16 +26,17 @@ export interface ShardsRunOptions {
   readonly signal?: AbortSignal;
 }
 
-/** What lock servers add. */
+/** Additional options that only lock servers use. */
 export interface MemberOptions extends ShardsRunOptions {
-  /** What others can read about this member. */
+  /** Metadata of this member, visible to other processes. */
   readonly metadata?: Metadata;
   /**
-   * For a few shards whose work has clients, which connect to a new member as soon as they see it. A member that is alone
-   * starts all shards at once. One that joins others gives the clients time to connect, before it takes shards over.
+   * Set this for a small number of shards that serve clients, which connect to a new member as soon as they see it. A
+   * sole member starts all shards immediately. A member that joins others gives the clients time to connect before it
+   * takes over shards.
    */
   readonly hasClients?: boolean;
-  /** Members of which this is false get no shards. The default is all. */
+  /** Members for which this returns false get no shards. By default, all members take part. */
   readonly takesPart?: (member: Member) => boolean;
 }
 
@@ -47,12 +48,15 @@ interface ShardsContext {
 }
 
 const MOST_SHARDS = 10_000;
-/** So many are read at a time. */
+/** How many shards `status` reads concurrently. */
 const AT_ONCE = 8;
-/** So many are watched at a time, to see whether the next owner waits for them. */
+/** How many shard locks are watched concurrently to see whether the next owner has queued. */
 const MOST_HANDOVERS = 32;
 
-/** Work in a fixed number of parts. One living member at a time does each part. Create it with `Leasehold.shards`. */
+/**
+ * Divides work into a fixed number of shards. Each shard is run by one live member at a time. Create it with
+ * `Leasehold.shards`.
+ */
 export class Shards {
   readonly name: string;
   readonly count: number;
@@ -90,7 +94,10 @@ export class Shards {
     return this.runAs(work, options);
   }
 
-  /** Who owns each shard, by its number: see {@link Lock.status}. Sends two GETs for each shard. */
+  /**
+   * Returns the status of each shard's lock, indexed by shard number: see {@link Lock.status}. Sends two GETs for each
+   * shard.
+   */
   async status(options: StatusOptions = {}): Promise<readonly Status[]> {
     const shards = Array.from({ length: this.count }, (_, shard) => shard);
     return mapSome(shards, AT_ONCE, (shard) =>
@@ -98,7 +105,7 @@ export class Shards {
     );
   }
 
-  /** @internal As {@link run}. */
+  /** @internal Like {@link run}, with the additional options for lock servers. */
   async runAs(work: ShardWork, options: MemberOptions): Promise<void> {
     if (this.#closing.aborted) throw closed();
     if (this.#running) {
@@ -159,7 +166,8 @@ export class AllShards {
   readonly #context: ShardsContext;
   readonly #shards = new Map<string, Shards>();
   /**
-   * Separate from the client's other locks: these are released after the shards are handed over, the others at once.
+   * Separate from the client's other locks, because on close those are released immediately, and these only after the
+   * handover.
    */
   readonly #locks: Locks;
   readonly #groups: Groups;
@@ -180,7 +188,7 @@ export class AllShards {
   shards(name: string, { count }: ShardsOptions): Shards {
     checkCount(count);
     const { lease } = leaseName(name);
-    // Names of shards are longer, so check the longest one.
+    // Validate the longest shard name, which is longer than `name`.
     leaseName(shardName(name, count - 1));
     let shards = this.#shards.get(lease);
     if (!shards) {

@@ -29,8 +29,8 @@ export interface BarrierContext {
 }
 
 /**
- * One party that arrives and waits for the others. Events only wake it up. The record says whether
- * the generation has passed or is broken, and it is read again before this party gives up.
+ * One party that arrives at a barrier and waits for the others. Watch events only wake it up: the record decides
+ * whether the generation has passed or is broken, and is read again before this party gives up.
  */
 export class Arrival {
   readonly #context: BarrierContext;
@@ -57,7 +57,7 @@ export class Arrival {
     while (!isOver) isOver = await this.#attempt();
   }
 
-  /** @returns false if the session was lost before this party had arrived: then it starts again */
+  /** @returns false if the session was lost before this party arrived, so that it must try again */
   async #attempt(): Promise<boolean> {
     const { signal } = this.#patience;
     const session = await untilOver(this.#context.sessions.current(), signal);
@@ -97,9 +97,10 @@ export class Arrival {
   }
 
   /**
-   * Arrives. The last party first checks that all others live, and breaks the generation if one does not.
+   * Records the arrival. The last party first checks that all others are alive, and breaks the generation if one is
+   * not.
    *
-   * @returns undefined if the session was lost before that
+   * @returns undefined if the session was lost before the arrival
    */
   async #join(session: Session, id: string): Promise<Joined | undefined> {
     const { signal } = this.#patience;
@@ -118,7 +119,7 @@ export class Arrival {
       const outdate = (): void => outdated.abort(new Error('it counts no more'));
       session.signal.addEventListener('abort', outdate);
       if (session.signal.aborted) outdate();
-      // An old observation does not prove that a party still lives.
+      // Repeat the liveness check after a TTL, because an old result does not prove that a party is still alive.
       const cancel = living.size > 0 ? clock.schedule(session.ttl * 1_000, outdate) : undefined;
       const over = linked([signal, outdated.signal]);
       try {
@@ -145,7 +146,7 @@ export class Arrival {
 
   async #fate(session: Session, id: string, joined: Joined): Promise<Fate> {
     const witness = new Witness(this.#context, this.#name, { id, session }, (dead) => {
-      // If this write fails, the party notices the reason itself.
+      // Ignore a failed write here: the waiting party detects the cause on its own.
       this.#break(dead, joined).catch(() => undefined);
     });
     try {
@@ -160,7 +161,7 @@ export class Arrival {
         (fate) => fate === 'broken',
       );
     } catch (error) {
-      // Break the generation, as this party does not come any more. This fails if all have arrived.
+      // This party gives up, so break the generation. That has no effect if all parties have already arrived.
       await this.#break(id, joined).catch((cause: unknown) => {
         throw unknownOutcome(this.#name, 'it could not be taken back', cause);
       });

@@ -3,17 +3,17 @@ import { count as whole, PARTY_PREFIX } from '../../protocol/state.ts';
 import type { StateKind } from './state-lease.ts';
 
 const NONE = '-';
-/** The fields in the record, and the order in a note. */
+/** The fields in the record, in the order in which `note` serializes them. */
 const FIELDS = ['parties', 'era', 'generation', 'broken', 'previous', 'abandoned'] as const;
 
 export interface BarrierState {
   readonly parties: number;
-  /** Changes with each reset: an id that is never used again. */
+  /** A unique id that changes with each reset. */
   readonly era: string;
   readonly generation: number;
-  /** A party of this generation gave up or died. Only a reset ends this. */
+  /** Whether a party of this generation gave up or died. Only a reset clears this. */
   readonly isBroken: boolean;
-  /** The previous era, and the generation that its end has broken. */
+  /** The era before the last reset, and the generation that this reset broke. */
   readonly previous: string;
   readonly abandoned: number;
   /** The parties that have arrived in this generation: entry text by attempt id. */
@@ -26,7 +26,7 @@ export interface Joined {
 }
 
 export interface Outcome extends Joined {
-  /** Set if the last party arrives and must first check whether these others live. Then nothing was changed. */
+  /** The parties whose liveness the last party must check before it can arrive. If set, the state was not changed. */
   readonly unseen?: ReadonlyMap<string, string>;
 }
 
@@ -37,7 +37,7 @@ export type BarrierOperation =
       readonly do: 'arrive';
       readonly id: string;
       readonly text: string;
-      /** Attempt ids of parties that were seen to live. */
+      /** The attempt ids of the parties that are confirmed to be alive. */
       readonly living: ReadonlySet<string>;
     }
   /** Breaks the generation if it is still the current one. */
@@ -45,7 +45,7 @@ export type BarrierOperation =
   /** @param era - a new id */
   | { readonly do: 'reset'; readonly era: string };
 
-/** A barrier with the size that the program states. */
+/** The state kind of a barrier with the declared number of parties. */
 export function barrierKind(
   name: string,
   parties: number,
@@ -90,7 +90,7 @@ export function barrierKind(
     },
     recall: (note) => {
       const texts = note.split(':');
-      // The old entries do not matter to parties that arrive later.
+      // Only the number of earlier arrivals affects the result, so placeholders are enough.
       const size = whole(texts[6]) ?? 0;
       const anybody = Array.from(
         { length: size },
@@ -130,13 +130,13 @@ function arrive(
     );
   }
   if (state.isBroken) throw brokenBarrier(name);
-  // The first party names the era, so that after a deletion nobody mistakes the new barrier for the old one.
+  // The first party's attempt id becomes the era, so that a recreated barrier cannot be mistaken for a deleted one.
   const era = state.era === NONE ? id : state.era;
   const { generation } = state;
   const arrived = new Map(state.arrived).set(id, text);
   const result = { era, generation };
   if (arrived.size < parties) return { state: { ...state, era, arrived }, result };
-  // A recalled state has no entry texts, so nobody has to be checked.
+  // Placeholder entries from `recall` have no text, and need no liveness check.
   const unseen = [...state.arrived].filter(([other, entry]) => entry !== '' && !living.has(other));
   if (unseen.length > 0) return { state, result: { ...result, unseen: new Map(unseen) } };
   return { state: { ...state, era, generation: generation + 1, arrived: new Map() }, result };

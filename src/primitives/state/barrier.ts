@@ -19,7 +19,7 @@ const GRACE_MS = 5_000;
  */
 export class Barrier {
   readonly name: string;
-  /** The number of parties that this program states. */
+  /** The number of parties that this program declares. */
   readonly parties: number;
   readonly #context: BarrierContext;
   readonly #cell: () => BarrierCell;
@@ -73,7 +73,7 @@ export class Barrier {
   }
 
   /**
-   * Starts again with the number of parties that this program states. Waiting calls fail with `BROKEN`. See
+   * Resets the barrier to the number of parties that this program declares. Waiting calls fail with `BROKEN`. See
    * `docs/barrier.md`.
    *
    * @throws LeaseholdError as {@link Counter.add}
@@ -84,7 +84,9 @@ export class Barrier {
     await this.#cell().change({ do: 'reset', era }, options);
   }
 
-  /** `state` says how many parties have arrived, and `queue` which: see {@link Lock.status}. */
+  /**
+   * Returns the number of arrived parties in `state`, and the parties themselves in `queue`: see {@link Lock.status}.
+   */
   async status(options: StatusOptions = {}): Promise<Status> {
     return this.#cell().status(options);
   }
@@ -107,7 +109,7 @@ export class Barrier {
   }
 }
 
-/** Gives up for all parties that wait, as the client closes. Resolves when the others are notified. */
+/** Cancels all waiting parties because the client is closing. Resolves when the other parties have been notified. */
 export async function leaveAll(waiting: ReadonlyMap<Patience, Promise<void>>): Promise<void> {
   for (const patience of waiting.keys()) patience.giveUp(closed());
   await Promise.allSettled(waiting.values());

@@ -6,20 +6,20 @@ import type { StateKind } from './state-lease.ts';
 
 export interface Pending<Operation, Result> {
   readonly operation: Operation;
-  /** That of its caller. */
+  /** The async context of the caller. */
   readonly context: AsyncResource;
   /** Whether a caller that gives up after the operation was sent still waits for its outcome. */
   readonly isSeenThrough: boolean;
-  /** Whether the API server may have stored a write that contains it, or may still do so. */
+  /** Whether the API server may have stored a write that contains this operation, or may still do so. */
   isSent: boolean;
-  /** Why the caller has given up. Then the operation is not sent again. */
+  /** The reason why the caller gave up. If set, the operation is not sent again. */
   givenUp: Error | undefined;
   isOver: boolean;
   resolve(result: Result): void;
   reject(error: unknown): void;
 }
 
-/** The next state, and the functions that answer the callers once it is stored. */
+/** The next state, and the callbacks that resolve or reject the callers once it is stored. */
 interface Applied<State> {
   readonly state: State;
   readonly settle: readonly (() => void)[];
@@ -27,15 +27,15 @@ interface Applied<State> {
 
 interface Doubt<Operation, Result> {
   readonly sequence: number;
-  /** The record that it replaces. The API server stores it on top of this version or never. */
+  /** The record that the write replaces. The write can only be stored on top of this version. */
   readonly on: StateRecord;
   readonly members: readonly Pending<Operation, Result>[];
 }
 
 /**
- * The operations that one write contains, and earlier writes of them whose outcome is unknown. At most one of these
- * writes was stored. As long as any of them may still be, the next write replaces the same version. It leaves out the
- * operations whose callers have given up, and may contain none.
+ * The operations of one write, and the earlier attempts to write them whose outcome is unknown. At most one of these
+ * attempts can be stored. While any of them may still be stored, the next write targets the same resourceVersion. That
+ * write omits the operations whose callers have given up, and may be empty.
  */
 export class Batch<State, Operation, Result> {
   readonly #kind: StateKind<State, Operation, Result>;
@@ -50,15 +50,15 @@ export class Batch<State, Operation, Result> {
     return this.#doubts.length > 0;
   }
 
-  /** Whether all callers have their answers, and no write can still take effect. */
+  /** Whether all callers have their results, and no write can still take effect. */
   get isOver(): boolean {
     return !this.isInDoubt && this.#members.every(({ isOver }) => isOver);
   }
 
   /**
-   * Adds waiting operations and removes those that are over.
+   * Adds waiting operations to the batch and removes finished ones.
    *
-   * @returns whether any was added
+   * @returns whether any operation was added
    */
   take(waiting: Pending<Operation, Result>[]): boolean {
     this.#members = this.#members.filter(({ isOver }) => !isOver);
@@ -86,27 +86,30 @@ export class Batch<State, Operation, Result> {
     return { state, settle };
   }
 
-  /** A write of the wanted operations is sent. {@link written} or {@link notWritten} follows once its outcome is known. */
+  /**
+   * Records that a write of the wanted operations is being sent. Call {@link written} or {@link notWritten} once its
+   * outcome is known.
+   */
   sending(sequence: number, on: StateRecord): void {
     const members = this.wanted;
     for (const member of members) member.isSent = true;
     this.#doubts.push({ sequence, on, members });
   }
 
-  /** The last write was stored, so no earlier one can be. */
+  /** Records that the last write was stored, which means that no earlier one can be. */
   written(): void {
     this.#doubts = [];
     this.#answerUnsent();
   }
 
-  /** That write was not stored, and never will be. */
+  /** Records that the write with this sequence number was not stored, and never will be. */
   notWritten(sequence: number): void {
     this.#doubts = this.#doubts.filter((doubt) => doubt.sequence !== sequence);
     this.#answerUnsent();
   }
 
   /**
-   * Finds out from the record which writes were stored, and answers the callers of their operations.
+   * Determines from the record which writes were stored, and reports the results to the callers.
    *
    * @param record - undefined if there is no Lease
    */
@@ -126,7 +129,7 @@ export class Batch<State, Operation, Result> {
       if (why === undefined) continue;
       for (const member of doubt.members) member.reject(unknownOutcome(name, why));
     }
-    // A server whose cache is behind may return an older version.
+    // Keep the write in doubt if the version is older too, because an API server with a stale cache may return one.
     this.#doubts = this.#doubts.filter(
       ({ on }) => record?.uid === on.uid && versionOf(record.lease) <= versionOf(on.lease),
     );
@@ -141,7 +144,7 @@ export class Batch<State, Operation, Result> {
     }
   }
 
-  /** Answers callers that have given up, if no write with their operation can still be stored. */
+  /** Rejects callers that have given up, once no write with their operation can still be stored. */
   #answerUnsent(): void {
     for (const member of this.#members) {
       member.isSent = this.#doubts.some(({ members }) => members.includes(member));
@@ -150,7 +153,7 @@ export class Batch<State, Operation, Result> {
   }
 }
 
-/** The API server may have stored a write of this call. */
+/** The error for a call whose write may or may not have been stored. */
 export function unknownOutcome(name: string, why: string, cause?: unknown): LeaseholdError {
   return new LeaseholdError(
     'UNKNOWN_OUTCOME',
@@ -159,7 +162,10 @@ export function unknownOutcome(name: string, why: string, cause?: unknown): Leas
   );
 }
 
-/** Why nobody can find out whether a write on top of `on` was stored; undefined if the record shows it. */
+/**
+ * The reason why it is impossible to tell whether a write on top of `on` was stored. Undefined if the record shows the
+ * outcome.
+ */
 function lostTrack(on: StateRecord, record: StateRecord | undefined): string | undefined {
   if (record?.uid !== on.uid) return 'it was deleted while a write was on its way';
   if (record.forgotten <= on.writes) return undefined;

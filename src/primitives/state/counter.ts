@@ -91,7 +91,7 @@ export class Counter {
     return (await this.#cell().change({ do: 'set', expected, value }, options)) as boolean;
   }
 
-  /** The value as text in `state`: see {@link Lock.status}. */
+  /** Returns the value as text in `state`: see {@link Lock.status}. */
   async status(options: StatusOptions = {}): Promise<Status> {
     return this.#cell().status(options);
   }

@@ -6,7 +6,7 @@ import type { StateCell } from './state-cell.ts';
 import type { StateKind } from './state-lease.ts';
 
 interface LatchState {
-  /** The count that it starts from. */
+  /** The initial count. */
   readonly count: number;
   readonly left: number;
   /** Starts at 1 and grows with each reset. */
@@ -20,7 +20,7 @@ export type LatchOperation = { readonly do: 'down'; readonly n: number } | { rea
 type Cell = StateCell<LatchState, LatchOperation, number>;
 
 export interface LatchOptions {
-  /** The count at which it starts: from 1 to 1,000,000,000. */
+  /** The initial count: from 1 to 1,000,000,000. */
   readonly count: number;
 }
 
@@ -30,7 +30,7 @@ export interface LatchOptions {
  */
 export class Latch {
   readonly name: string;
-  /** The count that this program states. */
+  /** The initial count that this program declares. */
   readonly size: number;
   readonly #cell: () => Cell;
 
@@ -83,7 +83,7 @@ export class Latch {
   }
 
   /**
-   * Closes the latch and starts again with the count that this program states. See `docs/latch.md`.
+   * Closes the latch and resets it to the count that this program declares. See `docs/latch.md`.
    *
    * @throws LeaseholdError as {@link Latch.countDown}, except `STATE_DISAGREES`
    */
@@ -91,7 +91,7 @@ export class Latch {
     await this.#cell().change({ do: 'reset' }, options);
   }
 
-  /** `state` says whether the latch is open, or how much is left: see {@link Lock.status}. */
+  /** Returns in `state` whether the latch is open, or the remaining count: see {@link Lock.status}. */
   async status(options: StatusOptions = {}): Promise<Status> {
     return this.#cell().status(options);
   }
@@ -108,7 +108,7 @@ export class Latch {
         return isOpen ? { uid } : undefined;
       },
       signal,
-      // The reader may still know the old latch, which was deleted.
+      // Confirm a different uid with a read, because the watch may still show an earlier latch that was deleted.
       ({ uid }) => uid !== first.uid,
     );
   }
@@ -118,7 +118,7 @@ export function isLatchCount(count: unknown): count is number {
   return Number.isInteger(count) && (count as number) >= 1 && (count as number) <= 1_000_000_000;
 }
 
-/** A latch with the count that the program states. The result of its operations is the remaining count. */
+/** The state kind of a latch with the declared count. Its operations return the remaining count. */
 export function latchKind(
   name: string,
   count: number,

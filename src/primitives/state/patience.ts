@@ -12,18 +12,18 @@ export interface WaitOptions {
 
 export interface Subject {
   readonly clock: Clock;
-  /** For messages, such as `counter orders`. */
+  /** Describes the object in error messages, such as `counter orders`. */
   readonly what: string;
-  /** The last failure of the API server since `moment`; see `troubleOf`. */
+  /** The last API error since `moment`, if any. */
   readonly troubleSince: (moment: number) => LeaseholdError | undefined;
 }
 
-/** Limits the wait of one call. When it ends, `signal` aborts with the error to throw. */
+/** Applies `timeout` and `signal` to one call. When either ends the wait, `signal` aborts with the error to throw. */
 export class Patience {
   readonly #controller = new AbortController();
   readonly #end: () => void;
 
-  /** @throws LeaseholdError `INVALID_ARGUMENT` if `timeout` is no duration */
+  /** @throws LeaseholdError `INVALID_ARGUMENT` if `timeout` is not a valid duration */
   constructor({ clock, what, troubleSince }: Subject, { timeout, signal }: WaitOptions) {
     const since = clock.now();
     const limit = limitOf(timeout);
@@ -63,7 +63,7 @@ export class Patience {
   }
 }
 
-/** Runs `work` with a signal that aborts when the options say so. */
+/** Runs `work` with a signal that aborts on `options.timeout` or `options.signal`. */
 export async function patiently<T>(
   subject: Subject,
   options: WaitOptions,

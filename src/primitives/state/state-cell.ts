@@ -23,7 +23,7 @@ import {
   type StateKind,
 } from './state-lease.ts';
 
-/** In case the watch misses a change. */
+/** How often the Lease is read, in case the watch misses a change. */
 const POLL_MS = 60_000;
 
 export interface StateContext {
@@ -32,24 +32,23 @@ export interface StateContext {
   readonly status: StatusReader;
 }
 
-/** A state, and the uid of its Lease; undefined if there is none. */
+/** A state and the uid of its Lease. The uid is undefined if the Lease does not exist. */
 interface Now<State> {
   readonly state: State;
   readonly uid: string | undefined;
 }
 
-/** Returns what the caller waits for, or undefined if the state does not contain it yet. */
+/** Returns the result that the caller waits for, or undefined to keep waiting. */
 type Look<State, T> = (now: Now<State>) => T | undefined;
 
 /**
- * Reads and changes one state. It sends one write at a time, a compare-and-swap that contains all waiting operations.
- * The record keeps the last write of each writer. So if an answer was lost, the next read shows what has happened:
+ * Reads and updates one shared state. Sends one write at a time: a compare-and-swap that contains all waiting
+ * operations. The record keeps the last write of each writer, so after a lost response the next read shows the outcome:
  *
- *     the record names the write          it was stored; compute its results again
- *     the record is as it was before      it may still be stored; replace the same version, so that it cannot be
- *     the record is newer without it      it was not stored, and never will be
- *     the record was deleted, or has      nobody can tell: UNKNOWN_OUTCOME
- *     forgotten this writer
+ * - The record lists the write: it was stored, and its results are recomputed.
+ * - The record is unchanged: the write may still be stored. Overwrite the same version to rule that out.
+ * - The record is newer and does not list the write: it was not stored, and never will be.
+ * - The record was deleted, or has dropped this writer: fail with `UNKNOWN_OUTCOME`.
  *
  * If a caller gives up, its operation is not sent again.
  */
@@ -60,13 +59,13 @@ export class StateCell<State, Operation, Result> {
   readonly #view: LeaseView;
   readonly #writer: string;
   readonly #closing = new AbortController();
-  /** How many calls follow the state. */
+  /** The number of calls that are watching the state. */
   #followers = 0;
   readonly #waiting: Pending<Operation, Result>[] = [];
   #sequence = 0;
   /** Whether other processes write this state, too, as far as the last write has shown. */
   #isShared = false;
-  /** Whether the last operation ended with a read, so that the next write needs no other. */
+  /** Whether the last operation ended with a read, so that the next write can skip its own read. */
   #hasJustRead = false;
   #writing: Promise<void> | undefined;
   /** Whether a caller got `UNKNOWN_OUTCOME`, and the outcome is still unknown. */
@@ -83,7 +82,7 @@ export class StateCell<State, Operation, Result> {
     this.#writer = randomHex(random) + randomHex(random);
   }
 
-  /** Whether nobody writes or follows the state. */
+  /** Whether no call is writing or watching the state. */
   get isIdle(): boolean {
     return this.#writing === undefined && this.#followers === 0;
   }
@@ -93,12 +92,14 @@ export class StateCell<State, Operation, Result> {
   }
 
   /**
-   * Does the operation exactly once. It shares one PUT with other waiting operations. Before that it sends one GET if
-   * the state is unknown or other processes write it, too, and one CREATE if there is no Lease.
+   * Applies the operation exactly once, in one PUT together with other waiting operations. First sends one GET if the
+   * state is unknown or other processes also write it, and one CREATE if there is no Lease.
    *
-   * @param signal - gives up with its reason, or with `UNKNOWN_OUTCOME` if the operation may have been done
-   * @param isSeenThrough - after it was sent, wait until its outcome is known
-   * @throws LeaseholdError `CLOSED`, `UNKNOWN_OUTCOME`, `FOREIGN_LEASE`, `UNREADABLE_RECORD`, or of a refusal
+   * @param signal - rejects the call with the abort reason, or with `UNKNOWN_OUTCOME` if the operation may have been
+   *   applied
+   * @param awaitsOutcome - if the operation was already sent when `signal` aborts, wait until its outcome is known
+   * @throws LeaseholdError `CLOSED`, `UNKNOWN_OUTCOME`, `FOREIGN_LEASE`, `UNREADABLE_RECORD`, or a rejection by the API
+   *   server
    */
   submit(operation: Operation, signal?: AbortSignal, isSeenThrough = false): Promise<Result> {
     return new Promise((resolve, reject) => {
@@ -134,8 +135,8 @@ export class StateCell<State, Operation, Result> {
   }
 
   /**
-   * Reads the current state, or the initial one if there is no Lease. Sends one GET. After `UNKNOWN_OUTCOME` the result
-   * shows whether the operation was done: it waits until nothing can take effect later.
+   * Reads the current state, or the initial one if there is no Lease. Sends one GET. After an `UNKNOWN_OUTCOME`, first
+   * waits until that write can no longer take effect, so that the result shows whether it was applied.
    *
    * @throws LeaseholdError as {@link submit} does
    */
@@ -147,11 +148,12 @@ export class StateCell<State, Operation, Result> {
   }
 
   /**
-   * Watches the state until `look` finds something. All followers share one watch.
+   * Watches the state until `check` returns a result. Concurrent calls share one watch.
    *
-   * @param isDoubtful - whether a read has to confirm what was found, as a server whose cache is behind starts a watch
-   * with an old state
-   * @throws LeaseholdError `CLOSED`, `FOREIGN_LEASE`, `UNREADABLE_RECORD`, what the signal aborted for, or of a refusal
+   * @param isDoubtful - whether the result must be confirmed by a read, because an API server with a stale cache can
+   *   start a watch with an old state
+   * @throws LeaseholdError `CLOSED`, `FOREIGN_LEASE`, `UNREADABLE_RECORD`, the abort reason of `signal`, or a rejection
+   *   by the API server
    */
   async follow<T>(
     look: Look<State, T>,
@@ -176,7 +178,7 @@ export class StateCell<State, Operation, Result> {
           const sure = look(await this.#readNow(signal));
           if (sure !== undefined) return sure;
         }
-        // Without a watch this would wait forever.
+        // Fail if the watch is rejected, because this call would otherwise wait forever.
         const refusal = trouble.ofWatch(this.#view);
         if (refusal) throw refusal;
         await wakeup.sleep(clock, pollAt - clock.now());
@@ -192,17 +194,17 @@ export class StateCell<State, Operation, Result> {
     }
   }
 
-  /** Does the operation as {@link submit}, for a caller who waits as long as the options say. */
+  /** Like {@link submit}, with the caller's timeout and signal. */
   change(operation: Operation, options: WaitOptions): Promise<Result> {
     return patiently(this.subject, options, (signal) => this.submit(operation, signal));
   }
 
-  /** Reads the state as {@link read}, for such a caller. */
+  /** Like {@link read}, with the caller's timeout and signal. */
   async look(options: WaitOptions): Promise<State> {
     return (await patiently(this.subject, options, (signal) => this.read(signal))).state;
   }
 
-  /** What such callers wait for. */
+  /** Describes this state for timeout and abort errors. */
   get subject(): Subject {
     return {
       clock: this.#context.parts.clock,
@@ -211,7 +213,7 @@ export class StateCell<State, Operation, Result> {
     };
   }
 
-  /** Rejects all waiting calls. Resolves when no write is on its way. */
+  /** Rejects all waiting calls. Resolves when no write is in flight. */
   async close(): Promise<void> {
     this.#closing.abort(closed());
     await this.#writing;
@@ -249,7 +251,10 @@ export class StateCell<State, Operation, Result> {
     if (this.#closing.signal.aborted) throw closed();
   }
 
-  /** The known state may be that of an older object with this name. So after an error it reads the Lease again. */
+  /**
+   * Checks the cached state. On an error, retries after a fresh read, because the cache may hold an earlier object with
+   * the same name.
+   */
   async #look<T>(look: Look<State, T>): Promise<T | undefined> {
     try {
       return this.#lookNow(look);
@@ -297,18 +302,18 @@ export class StateCell<State, Operation, Result> {
     for (const tell of this.#whenSure.splice(0)) tell();
   }
 
-  /** Resolves when all callers have their answers, and no write of the batch can take effect later. */
+  /** Resolves when all callers have their results, and no write of the batch can take effect later. */
   async #settle(batch: Batch<State, Operation, Result>): Promise<void> {
     const view = this.#view;
     const { signal } = this.#closing;
     const trouble = new Trouble(this.#context, this.name.lease);
     const how = { view, clock: this.#context.parts.clock, pace: trouble, signal };
     const over = { result: true };
-    // A read costs less than a refused write and a read.
+    // If other processes write too, read first: that is cheaper than a conflict followed by a read.
     let isReadFirst = this.#isShared && !this.#hasJustRead && !view.synced;
     const { version } = view;
     this.#hasJustRead = false;
-    // Also if it closes: then these are rejected.
+    // Take the operations even if the cell is closing, so that they are rejected.
     batch.take(this.#waiting);
     const isSettled = await change<boolean>(how, (lease, look) => {
       const isMore = batch.take(this.#waiting);
@@ -316,7 +321,7 @@ export class StateCell<State, Operation, Result> {
       if (isReadFirst && !look.isFresh) return 'read';
       if (isReadFirst) this.#isShared = view.version !== version;
       isReadFirst = false;
-      // It has to be read after all operations have been submitted.
+      // A read counts as fresh only if it happened after all operations of the batch were submitted.
       const isFresh = look.isFresh && !isMore;
       const reading = this.#reading(lease, isFresh);
       if (reading === 'doubtful') return 'read';
@@ -329,7 +334,8 @@ export class StateCell<State, Operation, Result> {
         for (const one of settle) one();
         return true;
       };
-      // Only another write ensures that an earlier one cannot take effect later.
+      // Skip the write if nothing changes, unless an earlier write is in doubt: only a new write ensures that it cannot
+      // take effect later.
       if (state === before && !batch.isInDoubt) {
         this.#hasJustRead = isFresh;
         return isFresh ? { result: tell() } : 'read';
@@ -345,7 +351,10 @@ export class StateCell<State, Operation, Result> {
     if (!isSettled) throw closed();
   }
 
-  /** The known Lease may be an older object with this name. So an error counts only if the Lease was just read. */
+  /**
+   * Parses the Lease. Throws only if the Lease was just read, because a cached one may be an earlier object with the
+   * same name.
+   */
   #reading(lease: Lease | undefined, isFresh: boolean): Reading<State> | undefined | 'doubtful' {
     if (!lease) return undefined;
     try {

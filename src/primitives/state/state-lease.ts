@@ -16,21 +16,21 @@ import { LeaseholdError } from '../../util/errors.ts';
  * operation that changes nothing returns the same object.
  */
 export interface StateKind<State, Operation, Result> {
-  /** As in the record: `kind=<name>`. */
+  /** The kind's name, stored in the record as `kind=<name>`. */
   readonly name: string;
   readonly initial: State;
-  /** Whether each operation needs a write of its own, as a note cannot describe several. */
+  /** Whether each operation needs its own write, because the summary from `note` is not enough to replay several. */
   readonly isAlone?: boolean;
-  /** Returns undefined if the record cannot be read. */
+  /** Returns undefined if the record cannot be parsed. */
   read(record: StateRecord): State | undefined;
   fields(state: State): Record<string, string>;
-  /** Further annotations: texts by key, without the prefix. */
+  /** Additional annotations: a common key prefix, and the values by key without that prefix. */
   entries?(state: State): { readonly prefix: string; readonly texts: ReadonlyMap<string, string> };
-  /** @throws LeaseholdError if the operation is refused. Then it changes nothing. */
+  /** @throws LeaseholdError if the operation is rejected; the state is then unchanged */
   apply(state: State, operation: Operation): { readonly state: State; readonly result: Result };
-  /** A short text without spaces that contains everything that the results of operations depend on. */
+  /** Serializes everything that the results of operations depend on, as a short text without spaces. */
   note(state: State): string;
-  /** A state that gives the same results as the noted one. */
+  /** The inverse of `note`: returns a state that gives the same results as the original. */
   recall(note: string): State | undefined;
 }
 

@@ -2,7 +2,7 @@ import { leaseName } from '../../protocol/lease-name.ts';
 import { StateCell, type StateContext } from './state-cell.ts';
 import type { StateKind } from './state-lease.ts';
 
-/** A state that was forgotten costs a read when it is used again. */
+/** The size of the LRU cache of states. An evicted state costs a read when it is used again. */
 const MOST_REMEMBERED = 1_000;
 
 export class States {
@@ -15,7 +15,7 @@ export class States {
   }
 
   /**
-   * @param key - identifies the kind, with everything that the program states about it
+   * @param key - identifies the kind, including the parameters that the program declares for it
    * @throws LeaseholdError `INVALID_ARGUMENT`
    */
   cell<State, Operation, Result>(
@@ -26,7 +26,7 @@ export class States {
     const name = leaseName(original);
     const id = `${key} ${name.lease}`;
     return () => {
-      // The same id stands for the same kind.
+      // The cast is safe because the id includes the kind.
       const known = this.#cells.get(id) as StateCell<State, Operation, Result> | undefined;
       const cell = known ?? new StateCell(this.#context, name, kind);
       if (this.#closing.signal.aborted) void cell.close();
@@ -38,7 +38,7 @@ export class States {
     };
   }
 
-  /** Rejects all waiting calls. Resolves when no write is on its way. */
+  /** Rejects all waiting calls. Resolves when no write is in flight. */
   async close(): Promise<void> {
     this.#closing.abort();
     await Promise.all([...this.#cells.values()].map((cell) => cell.close()));

@@ -4,7 +4,7 @@ import { FollowedSessions } from '../../session/followed-sessions.ts';
 import type { Session } from '../../session/session.ts';
 import type { BarrierContext } from './arrival.ts';
 
-/** Most barriers pass sooner. Only after this time it is worth watching sessions. */
+/** Sessions are watched only after this delay, because most barriers pass sooner. */
 const OBSERVE_AFTER_MS = 1_000;
 /**
  * Each party watches the next two in a ring. So every dead party has a living one that watches it,
@@ -12,7 +12,7 @@ const OBSERVE_AFTER_MS = 1_000;
  */
 const OBSERVED = 2;
 
-/** Watches other parties while one waits, so that their death is noticed. */
+/** Watches the sessions of other parties while this party waits, to detect their death. */
 export class Witness {
   readonly #deaths: Deaths;
   readonly #id: string;
@@ -46,7 +46,7 @@ export class Witness {
 
   see(arrived: ReadonlyMap<string, string>): void {
     const others = [...arrived].flatMap(([id, text]) => parseEntry(id, text) ?? []);
-    // Parties of this process die together with it.
+    // Skip the parties of this process, which cannot die without it.
     this.#others = others.filter(({ session }) => session !== this.#session.name);
     this.#tell();
     if (this.#isWatching) this.#followed.follow(this.#next());
@@ -94,7 +94,7 @@ export async function findDead(
   const found = await Promise.all(
     [...arrived].map(async ([id, text]) => {
       const entry = parseEntry(id, text);
-      // Somebody has edited this entry, so nobody can be checked.
+      // An entry that was edited and cannot be parsed cannot be checked.
       if (!entry) return undefined;
       const lives = sessions.ownerOf(entry)
         ? sessions.standsFor(entry)

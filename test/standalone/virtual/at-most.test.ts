@@ -6,7 +6,7 @@ import { locked } from './world/locked.ts';
 import { World } from './world/world.ts';
 
 describe('a hold with atMost', () => {
-  it('ends in time, and the lock goes to the next process while the work continues', async () => {
+  it('expires on time, and the lock goes to the next process even though the work continues', async () => {
     const { world, time, a, b } = new World();
     let held: Held | undefined;
     const working = rejection(
@@ -35,11 +35,11 @@ describe('a hold with atMost', () => {
     expect(world.store.peek('x')).toBeUndefined();
   });
 
-  it('is over for a process that was stopped, before its timer runs', async () => {
+  it('is invalid after a process pause, even before its timer fires', async () => {
     const { time, a, held } = await locked({ atMost: 1_000 });
     const seen: boolean[] = [];
     a.host.schedule(900, () => {
-      // The event loop stands still.
+      // Block the event loop.
       a.host.stall(500);
       seen.push(held.valid);
     });
@@ -47,7 +47,7 @@ describe('a hold with atMost', () => {
     expect(seen).toEqual([false]);
   });
 
-  it('goes to the next caller of the same process', async () => {
+  it('passes the lock to the next caller in the same process when it expires', async () => {
     const { time, a, held: first } = await locked({ atMost: 1_000 });
     const second = await time.settled(a.acquire('x'), 1_500);
     expect([first.valid, second.valid]).toEqual([false, true]);
@@ -56,7 +56,7 @@ describe('a hold with atMost', () => {
     expect(second.valid).toBe(true);
   });
 
-  it('ends a read, permits and several locks in the same way', async () => {
+  it('also expires for read locks, semaphores and lockAll', async () => {
     const { time, a, b } = new World();
     const ask = { mode: 'shared' } as const;
     const reading = await time.settled(a.acquire('x', { atMost: 2_000 }, ask));
@@ -73,7 +73,7 @@ describe('a hold with atMost', () => {
     expect(isLeaseholdError(both.signal.reason, 'EXPIRED')).toBe(true);
   });
 
-  it('keeps its end after a downgrade', async () => {
+  it('keeps its expiry time after a downgrade', async () => {
     const { time, a, held: writing } = await locked({ atMost: 2_000 });
     await time.advance(1_000);
     const reading = await time.settled(a.downgrade('x', writing));
@@ -82,7 +82,7 @@ describe('a hold with atMost', () => {
     expect(reading.valid).toBe(false);
   });
 
-  it('shows its end in the record after a second', async () => {
+  it('writes its expiry time to the record after a second', async () => {
     const { world, time, a } = new World();
     await time.settled(a.acquire('x', { atMost: '10m', metadata: { why: 'a report' } }));
     await time.advance(1_500);
@@ -90,7 +90,7 @@ describe('a hold with atMost', () => {
     expect(text).toMatch(/data=\{\\"until\\":\\"[-0-9T:.]+Z\\",\\"why\\":\\"a\\\\u0020report\\"\}/);
   });
 
-  it('is refused without a duration', async () => {
+  it('fails with INVALID_ARGUMENT if atMost is 0', async () => {
     const world = new World();
     const refused = rejection(world.process('a').acquire('x', { atMost: 0 }));
     expect(await refused).toMatchObject({ code: 'INVALID_ARGUMENT' });

@@ -14,13 +14,13 @@ function arrived(world: World): number {
   return Object.keys(annotations).filter((key) => key.startsWith('party.')).length;
 }
 
-/** What became of each: `done` if it has passed, or the code of its error. */
+/** The outcome of each arrival: `done` if it passed, or else its error code. */
 function fates(arriving: readonly Promise<void>[]): Promise<string[]> {
   return Promise.all(arriving.map(endOf));
 }
 
 describe('a barrier', () => {
-  it('lets nobody pass before all have arrived, generation after generation', async () => {
+  it('lets no party pass before all have arrived, in every generation', async () => {
     const { world, time, a, b, c } = new World();
     const processes = [a, b, c];
     const reached = [0, 0, 0];
@@ -40,7 +40,7 @@ describe('a barrier', () => {
     expect(processes.map(({ requests }) => requests.watches.size)).toEqual([0, 0, 0]);
   });
 
-  it('costs a PUT and a watch for each who knows it, and no more while they wait', async () => {
+  it('costs one PUT and one watch per party once its state is cached, and no requests while waiting', async () => {
     const { world, time, a, b } = new World();
     const first = phase(a, 2).arrive();
     await time.advance(900);
@@ -54,7 +54,7 @@ describe('a barrier', () => {
     expect(world.requestsOn(NAME, from)).toEqual([
       'b replace',
       'b watch',
-      // What it knows is from before the other one.
+      // Process a's cached version predates b's arrival, so its first PUT conflicts.
       'a replace',
       'a get',
       'a replace',
@@ -62,13 +62,13 @@ describe('a barrier', () => {
     ]);
   });
 
-  it('counts each call as a party, also of one process', async () => {
+  it('counts each call as a party, even within one process', async () => {
     const { time, a } = new World();
     const calls = [phase(a).arrive(), phase(a).arrive(), phase(a).arrive()];
     await time.settled(Promise.all(calls));
   });
 
-  it('is broken for all when one times out, until it is reset', async () => {
+  it('breaks for all parties when one times out, and stays broken until reset', async () => {
     const { time, a, b, c } = new World();
     const waiting = phase(a).arrive();
     const impatient = phase(b).arrive({ timeout: '3s' });
@@ -79,7 +79,7 @@ describe('a barrier', () => {
     expect(await time.settled(fates(all))).toEqual(['done', 'done', 'done']);
   });
 
-  it('is broken when one aborts, when one closes, and when it is reset', async () => {
+  it('breaks when a party aborts, when a client closes, and on reset', async () => {
     const { time, a, b, c } = new World();
     const aborting = new AbortController();
     const aborted = [phase(a).arrive(), phase(b).arrive({ signal: aborting.signal })];
@@ -99,7 +99,7 @@ describe('a barrier', () => {
     expect(b.host.timers).toBe(0);
   });
 
-  it('is broken when a party dies, whoever of the others is left', async () => {
+  it('breaks when parties die, whichever parties survive', async () => {
     for (const dead of [['b'], ['b', 'c'], ['a', 'c', 'd']]) {
       const { world, time } = new World();
       const processes = ['a', 'b', 'c', 'd'].map((name) => world.process(name));
@@ -113,18 +113,18 @@ describe('a barrier', () => {
     }
   });
 
-  it('is broken at once when the session of a party is revoked, as by a supervisor', async () => {
+  it('breaks immediately when the session of a party is revoked', async () => {
     const { world, time, a, b } = new World();
     const waiting = fates([phase(a).arrive()]);
     const other = fates([phase(b).arrive()]);
     await time.advance(3_000);
     world.store.editByHand(sessionOf(world, 'b').metadata.name, {}, { holderIdentity: '' });
     expect(await time.settled(waiting, 200)).toEqual(['BROKEN']);
-    // It is told so too: by the record, or by its session.
+    // The revoked party also fails, after seeing either the broken record or its lost session.
     expect(['BROKEN', 'LOST']).toContain((await time.settled(other, TTL))[0]);
   });
 
-  it('does not count those who have died and for whom nobody waited', async () => {
+  it('breaks instead of counting parties that died unobserved', async () => {
     for (const waits of [2_000, 20_000, 60_000]) {
       const { world, time, a, b, c } = new World();
       void phase(a).arrive();
@@ -141,7 +141,7 @@ describe('a barrier', () => {
     }
   });
 
-  it('does not count a party whose supervisor has seen its death', async () => {
+  it('breaks instead of counting a party whose supervisor reported its death', async () => {
     const { world, time } = new SupervisedWorld();
     void phase(world.a, 2).arrive();
     await time.advance(500);
@@ -150,7 +150,7 @@ describe('a barrier', () => {
     expect(await time.settled(last, 200)).toEqual(['BROKEN']);
   });
 
-  it('does not count a party whose session was revoked before', async () => {
+  it('breaks instead of counting a party whose session was revoked earlier', async () => {
     const { world, time, a, b } = new World();
     void phase(a, 2).arrive();
     await time.advance(500);
@@ -159,7 +159,7 @@ describe('a barrier', () => {
     expect(await time.settled(fates([phase(b, 2).arrive()]), 200)).toEqual(['BROKEN']);
   });
 
-  it('lets the last one pass at once although the clocks of the servers disagree', async () => {
+  it('lets the last party pass without a full TTL wait despite API server clock skew', async () => {
     const { world, time, a, b } = new World();
     const first = phase(a, 2).arrive();
     await time.advance(5_000);
@@ -168,7 +168,7 @@ describe('a barrier', () => {
     expect(await time.settled(both, TTL / 2)).toEqual(['done', 'done']);
   });
 
-  it('is not broken by who crashes after all had arrived', async () => {
+  it('does not break if a party crashes after all have arrived', async () => {
     const { time, a, b } = new World();
     const first = fates([phase(a, 2).arrive()]);
     await time.advance(3_000);
@@ -180,7 +180,7 @@ describe('a barrier', () => {
     expect(await time.settled(first, 100)).toEqual(['done']);
   });
 
-  it('tells who slept through it what has become of its generation', async () => {
+  it('gives a paused party the outcome of its own generation, even after a reset', async () => {
     for (const isBroken of [false, true]) {
       const { time, a, b, c, d } = new World();
       await time.settled(Promise.all([a, b, c].map((one) => phase(one).arrive())));
@@ -191,7 +191,7 @@ describe('a barrier', () => {
         expect(await time.settled(fates([phase(b).arrive({ timeout: 100 })]))).toEqual(['TIMEOUT']);
       } else {
         await time.settled(Promise.all([b, c].map((one) => phase(one).arrive())));
-        // The generation after that is broken.
+        // Break the next generation.
         await time.settled(fates([phase(b).arrive({ timeout: 100 })]));
       }
       await time.settled(phase(b).reset());
@@ -201,7 +201,7 @@ describe('a barrier', () => {
     }
   });
 
-  it('is not broken because a server whose cache is behind tells of the time before', async () => {
+  it('does not break when an API server with a stale cache returns an old state', async () => {
     const { world, time, a, b, c } = new World();
     await time.settled(Promise.all([a, b, c].map((one) => phase(one).arrive())));
     await time.settled(fates([phase(a).arrive({ timeout: 100 })]));
@@ -217,7 +217,7 @@ describe('a barrier', () => {
     }
   });
 
-  it('that is deleted is broken for who waits, also when another one passed since', async () => {
+  it('breaks for waiting parties when deleted, even if a recreated barrier has passed since', async () => {
     const { world, time, a, b, c } = new World();
     const waiting = fates([phase(a, 2).arrive()]);
     await time.advance(500);
@@ -232,7 +232,7 @@ describe('a barrier', () => {
     expect(await time.settled(again, 1_000)).toEqual(['BROKEN']);
   });
 
-  it('is of one number of parties for all, which a reset changes', async () => {
+  it('rejects a different number of parties until a reset changes the number', async () => {
     const { time, a, b } = new World();
     const waiting = fates([phase(a).arrive()]);
     await time.advance(100);
@@ -244,7 +244,7 @@ describe('a barrier', () => {
     expect(await time.settled(fates(two))).toEqual(['done', 'done']);
   });
 
-  it('refuses what is no number of parties before it sends anything', async () => {
+  it('rejects invalid arguments without sending a request', async () => {
     const { world, time, a } = new World();
     for (const parties of [0, -1, 0.5, 501, Number.NaN]) {
       expect(() => phase(a, parties)).toThrow(/from 1 to 500 parties/);
@@ -257,9 +257,9 @@ describe('a barrier', () => {
   });
 });
 
-describe('an arrival in an outage', () => {
+describe('a barrier arrival during an API outage', () => {
   it.each([5_000, TTL, 4 * TTL])(
-    'waits for its end, also where that costs the session: %i ms',
+    'succeeds after an outage of %i ms, even if the session expires',
     async (outage) => {
       const { time, a, b, c } = new World();
       await time.settled(Promise.all([a, b, c].map((one) => phase(one).arrive())));
@@ -275,7 +275,7 @@ describe('an arrival in an outage', () => {
     },
   );
 
-  it('of the last one fails for why it was given up, however old its look at the others is', async () => {
+  it('fails with TIMEOUT for the last party, even if its liveness check has become outdated', async () => {
     const { world, time, a, b } = new World();
     const first = fates([phase(a, 2).arrive()]);
     await time.advance(1_000);
@@ -291,7 +291,7 @@ describe('an arrival in an outage', () => {
     expect(await time.settled(first)).toEqual(['done']);
   });
 
-  it('is not written down after its caller was told that it may have been', async () => {
+  it('is not sent again after the caller got UNKNOWN_OUTCOME', async () => {
     const { world, time, a, b, c } = new World();
     await time.settled(Promise.all([a, b, c].map((one) => phase(one).arrive())));
     const entered: string[] = [];
@@ -313,22 +313,22 @@ describe('an arrival in an outage', () => {
     expect(await time.settled(fates(all), 1_000)).toEqual(['done', 'done', 'done']);
   });
 
-  it('that cannot be taken back is disowned, and the others learn of it', async () => {
+  it('is marked as abandoned if it cannot be withdrawn, which breaks the barrier for the others', async () => {
     const { world, time, a, b } = new World();
     const arriving = fates([phase(a).arrive({ timeout: '1s' })]);
     await time.advance(500);
     world.injectEach(on('a', 'replace', NAME), FORBIDDEN);
     expect(await time.settled(arriving, 6_100)).toEqual(['UNKNOWN_OUTCOME']);
     expect(arrived(world)).toBe(1);
-    // A permission that was there is missed for some minutes before that counts.
+    // A 403 for a request that was allowed before is retried for a few minutes before it counts as permanent.
     expect(await time.settled(fates([phase(b).arrive()]), 6 * 60_000)).toEqual(['BROKEN']);
   });
 });
 
-describe('an answer that is lost', () => {
+describe('a barrier write that fails or loses its response', () => {
   for (const fault of FAULTS) {
     const what = JSON.stringify(fault);
-    it(`of an arrival: it arrives once: ${what}`, async () => {
+    it(`records the arrival exactly once: ${what}`, async () => {
       for (const victim of ['a', 'b', 'c']) {
         const { world, time, a, b, c } = new World();
         const processes = [a, b, c];
@@ -338,7 +338,7 @@ describe('an answer that is lost', () => {
           const arriving = processes.filter(({ name }) => name === victim);
           const waiting = fates([...arriving, ...two.slice(1)].map((one) => phase(one).arrive()));
           await time.advance(5_000);
-          // Two calls are two parties, and not three.
+          // The two calls must count as two parties, not three.
           expect(arrived(world)).toBe(2);
           const last = fates(two.slice(0, 1).map((one) => phase(one).arrive()));
           expect(await time.settled(waiting)).toEqual(['done', 'done']);
@@ -347,14 +347,14 @@ describe('an answer that is lost', () => {
       }
     });
 
-    it(`of an arrival that times out meanwhile: leaves nobody behind who has gone: ${what}`, async () => {
+    it(`leaves no entry behind if the arrival times out meanwhile: ${what}`, async () => {
       const { world, time, a, b, c } = new World();
       await time.settled(Promise.all([a, b, c].map((one) => phase(one).arrive())));
       world.injectOnce(on('a', 'replace', NAME), fault);
       const gone = await time.settled(fates([phase(a).arrive({ timeout: 20 })]), 5_100);
       expect(gone).toEqual(['TIMEOUT']);
       await time.advance(10_000);
-      // Either it never came, or all know that it has gone.
+      // Either the arrival was never stored, or the barrier was broken.
       expect(arrived(world)).toBe(0);
       const others = fates([b, c].map((one) => phase(one).arrive({ timeout: '5s' })));
       expect(await time.settled(others)).not.toContain('done');

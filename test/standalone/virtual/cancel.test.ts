@@ -13,8 +13,8 @@ async function heldAndAwaited() {
   return { world, time, a, b, c, held, stop, waiting };
 }
 
-describe('a wait that is given up', () => {
-  it('costs one PATCH more, and leaves the queue', async () => {
+describe('canceling a wait for a lock', () => {
+  it('removes the queue entry with a single PATCH', async () => {
     const { world, time, a, b, held, stop, waiting } = await heldAndAwaited();
     await time.advance(3_000);
     const before = world.requests.length;
@@ -28,7 +28,7 @@ describe('a wait that is given up', () => {
     await world.closeAll(a, b);
   });
 
-  it('before it has begun never joins the queue', async () => {
+  it('before the first request leaves the queue empty', async () => {
     const { world, time, b } = await locked();
     const stop = new AbortController();
     const waiting = rejection(b.acquire('x', { signal: stop.signal }));
@@ -38,7 +38,7 @@ describe('a wait that is given up', () => {
     expect(world.queue('x')).toEqual([]);
   });
 
-  it('in every moment of a handoff leaves the lock to others', async () => {
+  it('at any moment of a handoff leaves the lock available to others', async () => {
     for (let delay = 0; delay < 8; delay += 0.5) {
       const { world, time, a, b, c, held, stop, waiting } = await heldAndAwaited();
       await time.advance(2_000);
@@ -53,7 +53,7 @@ describe('a wait that is given up', () => {
     }
   });
 
-  it('is void while the outcome of its join is unknown', async () => {
+  it('abandons the attempt if the outcome of its queue PATCH is unknown', async () => {
     const { world, time, a, b, c, held } = await locked();
     world.injectOnce(on('b', 'patch', 'x'), { kind: 'late', after: 20, lands: 3_000 });
     const stop = new AbortController();
@@ -62,7 +62,7 @@ describe('a wait that is given up', () => {
     stop.abort();
     expect(await time.settled(waiting)).toMatchObject({ code: 'ABORTED' });
     await time.advance(5_000);
-    // The late join has landed, in the name of an attempt that is no more.
+    // The delayed PATCH has added a queue entry for the abandoned attempt.
     expect(world.queue('x')).toHaveLength(1);
     await time.settled(held.release());
     const next = await time.settled(c.acquire('x'), 5_000);
@@ -73,8 +73,8 @@ describe('a wait that is given up', () => {
   });
 });
 
-describe('a time limit', () => {
-  it('rejects with TIMEOUT in time, and leaves nothing in the queue', async () => {
+describe('a lock wait with a timeout or signal', () => {
+  it('rejects with TIMEOUT on time, and leaves nothing in the queue', async () => {
     const { world, time, a, b, held } = await locked();
     const startedAt = time.now;
     const waiting = rejection(b.acquire('x', { timeout: '5s' }));
@@ -86,7 +86,7 @@ describe('a time limit', () => {
     await world.closeAll(a, b);
   });
 
-  it('counts also while the API server is away', async () => {
+  it('times out even while the API server is unreachable', async () => {
     const { world, time, a } = new World();
     a.host.cut = true;
     const waiting = rejection(a.acquire('x', { timeout: '3s' }));
@@ -97,7 +97,7 @@ describe('a time limit', () => {
     expect(sessionsIn(world)).toEqual([]);
   });
 
-  it('leaves the queue also if its first PATCH is lost', async () => {
+  it('leaves the queue even if the first PATCH to leave it is lost', async () => {
     const { world, time, stop } = await heldAndAwaited();
     await time.advance(100);
     world.injectOnce(on('b', 'patch'), { kind: 'unsent' });
@@ -106,7 +106,7 @@ describe('a time limit', () => {
     expect(world.queue('x')).toEqual([]);
   });
 
-  it('keeps no lock if a listener of its grant has given it up', async () => {
+  it('releases the lock if a listener of the acquired event aborts the wait', async () => {
     const { world, time } = new World();
     const stop = new AbortController();
     const onEvent: Observer = ({ type }) => {
@@ -118,7 +118,7 @@ describe('a time limit', () => {
     expect(world.holders('x')).toEqual([]);
   });
 
-  it('refuses a signal that is aborted already, without a request', async () => {
+  it('rejects without a request if the signal is already aborted', async () => {
     const { world, a } = new World();
     const error = await rejection(a.acquire('x', { signal: AbortSignal.abort() }));
     expect(error).toMatchObject({ code: 'ABORTED' });

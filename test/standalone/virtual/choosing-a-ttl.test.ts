@@ -2,12 +2,12 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { TestCluster } from '../../../src/testing/index.ts';
 
-/** At how many moments between two renewals something happens. */
+/** The number of start times that are tested between two renewals. */
 const PHASES = 12;
 
-/** So many times in a ttl it is looked whether the next one has the lock. */
+/** How many times per TTL the test checks whether the waiter has the lock. */
 const STEPS = 300;
-/** Waiters look, and settle, one a little after the other. */
+/** Allowance for the staggered delays with which waiters check sessions and settle. */
 const TURN_MS = 200;
 
 interface Row {
@@ -18,22 +18,22 @@ interface Row {
   readonly crash: readonly [number, number];
 }
 
-/** The table in docs/sizing.md; milliseconds. */
+/** The rows of the table in docs/sizing.md, with times in milliseconds. */
 const rows: readonly Row[] = tableOf(
   readFileSync(new URL('../../../docs/sizing.md', import.meta.url), 'utf8'),
 );
 
-describe('the table of ttl', () => {
-  it('is there', () => {
+describe('the TTL table in docs/sizing.md', () => {
+  it('has a row for each expected TTL', () => {
     expect(rows.map(({ ttl }) => ttl / 1_000)).toEqual([2, 5, 10, 15, 30, 60, 300]);
   });
 
-  it.each(rows)('$ttl ms: so many renewals of 1,000 processes', (row) => {
+  it.each(rows)('TTL $ttl ms: has the correct renewal rate for 1,000 processes', (row) => {
     expect(row.renewalsPerSecond).toBe((1_000 * 3_000) / row.ttl);
   });
 
   it.each(rows)(
-    '$ttl ms: an outage of $survived ms is survived, whenever it begins',
+    'TTL $ttl ms: a lock survives an outage of $survived ms, whenever it starts',
     async (row) => {
       for (const begin of phases(row)) {
         expect(
@@ -44,7 +44,7 @@ describe('the table of ttl', () => {
     },
   );
 
-  it.each(rows)('$ttl ms: none survives an outage of $lost ms', async (row) => {
+  it.each(rows)('TTL $ttl ms: a lock never survives an outage of $lost ms', async (row) => {
     for (const begin of phases(row)) {
       expect(await survives(row.ttl, begin, row.lost), `begun after ${String(begin)} ms`).toBe(
         false,
@@ -52,7 +52,7 @@ describe('the table of ttl', () => {
     }
   });
 
-  it.each(rows)('$ttl ms: a crash costs $crash ms', async (row) => {
+  it.each(rows)('TTL $ttl ms: recovery from a crash takes $crash ms', async (row) => {
     const costs: number[] = [];
     for (const at of phases(row)) costs.push(await costOfCrash(row.ttl, at));
     const [least, most] = row.crash;
@@ -66,7 +66,7 @@ function phases({ ttl }: Row): number[] {
   return Array.from({ length: PHASES }, (_, phase) => Math.floor((phase * ttl) / 3 / PHASES));
 }
 
-/** Whether a lock is still held after an outage that swallows every request, begun so long after a renewal. */
+/** Whether a lock is still held after an outage that drops every request and starts `begin` ms after a renewal. */
 async function survives(ttl: number, begin: number, outage: number): Promise<boolean> {
   await using cluster = new TestCluster();
   const process = cluster.process('holder', { ttl });
@@ -79,7 +79,7 @@ async function survives(ttl: number, begin: number, outage: number): Promise<boo
   return held.valid;
 }
 
-/** From the crash of a holder until the next one has its lock, which has waited all the time. */
+/** The time from a holder's crash until a waiter that was already queued gets the lock. */
 async function costOfCrash(ttl: number, at: number): Promise<number> {
   await using cluster = new TestCluster();
   const [holder, waiter] = [cluster.process('holder', { ttl }), cluster.process('waiter', { ttl })];

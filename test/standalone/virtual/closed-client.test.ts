@@ -47,7 +47,7 @@ const CALLS: Record<string, Call> = {
   'barrier.reset': (client) => client.barrier('i', { parties: 1 }).reset(),
 };
 
-/** They have nothing to refuse: an observation ends with the client, and a leader that is none has resigned. */
+/** Calls that do not reject on a closed client: observers just end, and `resign` and `close` have nothing to do. */
 const QUIET: Record<string, Call> = {
   'election.observe': (client) => end(client.election('c').observe()),
   'election.resign': (client) => client.election('c').resign(),
@@ -58,7 +58,7 @@ const QUIET: Record<string, Call> = {
 it.each([
   ...Object.entries(CALLS).map(([name, call]) => [name, call, 'CLOSED'] as const),
   ...Object.entries(QUIET).map(([name, call]) => [name, call, undefined] as const),
-])('%s of a closed client sends nothing', async (_, call, code) => {
+])('%s sends no request after the client is closed', async (_, call, code) => {
   await using cluster = new TestCluster();
   const { leasehold } = cluster.process('first');
   await leasehold.lock('a').acquire();

@@ -5,8 +5,8 @@ import { rejection, sleep } from './world/helpers.ts';
 import { locked } from './world/locked.ts';
 import { World } from './world/world.ts';
 
-describe('waiters of one process', () => {
-  it('take turns without a request', async () => {
+describe('callers of one lock in the same process', () => {
+  it('hand the lock to each other without API requests', async () => {
     const { world, time, a } = new World();
     let running = 0;
     const works = Array.from({ length: 100 }, async () => {
@@ -19,13 +19,13 @@ describe('waiters of one process', () => {
     });
     await time.settled(Promise.all(works));
     expect(world.invariants.grants).toBe(100);
-    // It watches whether others wait, as so many turns in a row call for it.
+    // Ignore the watch, which the process opens after 16 consecutive turns to check for other waiters.
     const writes = world.requestsOn('x').filter((request) => request !== 'a watch');
     expect(writes).toEqual(['a create', 'a remove']);
     await world.closeAll(a);
   });
 
-  it('give way to others after 16 turns in a row', async () => {
+  it('yield to other processes after 16 consecutive turns', async () => {
     const { world, time, a, b } = new World();
     const order: string[] = [];
     const first = await time.settled(a.acquire('x'));
@@ -49,7 +49,7 @@ describe('waiters of one process', () => {
     await world.closeAll(a, b);
   });
 
-  it('give way also when no more watches may be opened', async () => {
+  it('yield to other processes even when the watch limit is reached', async () => {
     const { world, time, a, b } = new World();
     const others = Array.from({ length: 100 }, (_, index) => a.acquire(`other-${String(index)}`));
     await time.settled(Promise.all(others));
@@ -69,9 +69,9 @@ describe('waiters of one process', () => {
     await time.settled(Promise.all(works));
   });
 
-  it('have fences below that of whoever comes next, however many turns they take', async () => {
+  it('get lower fencing tokens than the next process, however many turns they take', async () => {
     const { world, time, a, b } = new World();
-    // So that its next grant is two versions later.
+    // Create b's session first, so that its next grant is only two resourceVersions later.
     await world.passOn(b.acquire('y'));
     let last = 0n;
     const work = async (): Promise<void> => {
@@ -85,7 +85,7 @@ describe('waiters of one process', () => {
     expect((await time.settled(b.acquire('x'))).fence).toBeGreaterThan(last);
   });
 
-  it('may be released in the very moment of the grant, again and again', async () => {
+  it('can repeatedly release the lock immediately after it is granted', async () => {
     const { world, time, a } = new World();
     const churn = async (): Promise<void> => {
       for (let turn = 0; turn < 30; turn += 1) {
@@ -100,7 +100,7 @@ describe('waiters of one process', () => {
     await world.closeAll(a);
   });
 
-  it('may come at the very moment at which a turn is told to be over', async () => {
+  it('share the existing entry when they acquire from a listener of the released event', async () => {
     const { world, time } = new World();
     const late: Promise<void>[] = [];
     const a: VirtualProcess = world.process('a', {
@@ -112,11 +112,11 @@ describe('waiters of one process', () => {
     const works = [1, 2].map(() => a.lock('x').run(() => sleep(world, 5)));
     await time.settled(Promise.all(works));
     await time.settled(Promise.all(late));
-    // One entry for all of them.
+    // All callers shared one entry.
     expect(world.requestsOn('x')).toEqual(['a create', 'a remove']);
   });
 
-  it('may come at the very moment at which a write becomes a read', async () => {
+  it('queue correctly when they acquire from an event listener during a downgrade', async () => {
     const { world, time } = new World();
     const writing: Promise<Held>[] = [];
     const a: VirtualProcess = world.process('a', {
@@ -131,7 +131,7 @@ describe('waiters of one process', () => {
     await time.settled(Promise.all(writing));
   });
 
-  it('may come at the very moment at which a release finds the session lost', async () => {
+  it('join the queue only once when they acquire just as a release detects the lost session', async () => {
     const { world, time, a, held: x } = await locked();
     const y = await time.settled(a.acquire('y'));
     const next = new Promise<Held>((resolve) => {
@@ -148,8 +148,8 @@ describe('waiters of one process', () => {
   });
 });
 
-describe('inside of run', () => {
-  it('the same lock is refused, or shared when asked for', async () => {
+describe('inside Lock.run', () => {
+  it('acquiring the same lock fails with REENTRANT, unless reentrant is set', async () => {
     const { world, time, a } = new World();
     const work = a.lock('x').run(async (outer) => {
       const error = await rejection(a.lock('x').acquire());
@@ -165,7 +165,7 @@ describe('inside of run', () => {
     expect(world.requestsOn('x')).toEqual(['a create', 'a remove']);
   });
 
-  it('an error of the work is passed on, and the lock released', async () => {
+  it('an error thrown by the work is rethrown, and the lock is released', async () => {
     const { world, time, a } = new World();
     const work = rejection(a.lock('x').run(() => Promise.reject(new Error('of the work'))));
     expect(await time.settled(work)).toMatchObject({ message: 'of the work' });
@@ -173,8 +173,8 @@ describe('inside of run', () => {
   });
 });
 
-describe('closing', () => {
-  it('refuses waiters, releases holds, and leaves no Lease and no timer', async () => {
+describe('closing a client', () => {
+  it('rejects waiters, releases holds, and leaves no Lease or timer behind', async () => {
     const { world, time, a, b } = await locked();
     await time.settled(b.acquire('y'));
     const waiting = rejection(a.acquire('y', { timeout: '1h' }));
@@ -195,7 +195,7 @@ describe('closing', () => {
     ['several locks', (process) => process.locks.lockAll(['x', 'y']).acquire()],
     ['a read', (process) => process.lock('x', { mode: 'shared' }).acquire()],
     ['a permit', (process) => process.locks.semaphore('x', 1).acquire()],
-  ])('does not wait for others who hold, right after %s was asked for', async (_, acquire) => {
+  ])('does not wait for the current holder right after %s was requested', async (_, acquire) => {
     const { world, time, b } = await locked();
     const waiting = rejection(acquire(b));
     await time.settled(b.close(), 1_000);
@@ -203,7 +203,7 @@ describe('closing', () => {
     expect(world.queue('x')).toEqual([]);
   });
 
-  it('does not wait for a try that may take a ttl', async () => {
+  it('does not wait for a tryAcquire that may take a full TTL', async () => {
     const { world, time, a, b } = await locked();
     a.crash();
     world.store.removeByHand(world.store.names().find((name) => name.startsWith('a-')) ?? '');

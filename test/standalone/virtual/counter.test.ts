@@ -13,17 +13,17 @@ function stored(world: World): string | undefined {
   return lease && parseState(lease).fields.get('value');
 }
 
-/** A counter that one process has used and another knows of. */
+/** A counter with the value 3 that both processes have written, `a` last. */
 async function begun() {
   const { world, time, a, b } = new World();
   for (const process of [a, b, a]) await time.settled(orders(process).add(1));
-  // Changes nothing, and tells it that nobody else writes now.
+  // Adding 0 changes nothing, but shows `a` that there is no concurrent writer.
   await time.settled(orders(a).add(0));
   return { world, time, a, b };
 }
 
 describe('a counter', () => {
-  it('begins with 0, costs a GET, a CREATE and a PUT to begin and a PUT for each add after that', async () => {
+  it('starts at 0, and costs a GET, a CREATE and a PUT for the first add and one PUT for each later add', async () => {
     const { world, time, a } = new World();
     const counter = orders(a);
     expect(await time.settled(counter.get())).toBe(0);
@@ -35,11 +35,11 @@ describe('a counter', () => {
     expect(await time.settled(counter.add(-4))).toBe(-3);
     expect(world.requestsOn(NAME, then)).toEqual(['a replace']);
     await time.settled(a.close());
-    // No session, as nobody has to live for it.
+    // No session Lease exists, because a counter needs none.
     expect(world.store.names()).toEqual([NAME]);
   });
 
-  it('costs a refused PUT and a GET more when another has written since, and outlives all', async () => {
+  it('costs an extra PUT and GET after another process has written, and outlives its clients', async () => {
     const { world, time, a, b } = await begun();
     const from = world.requests.length;
     expect(await time.settled(orders(b).add(5))).toBe(8);
@@ -48,7 +48,7 @@ describe('a counter', () => {
     expect(await time.settled(orders(world.process('c')).get())).toBe(8);
   });
 
-  it('costs a GET more while others write in turns with it, and no more than a PUT afterwards', async () => {
+  it('costs an extra GET while writers alternate, and a single PUT once they stop', async () => {
     const { world, time, a, b } = await begun();
     await time.settled(orders(b).add(1));
     await time.settled(orders(a).add(1));
@@ -60,14 +60,14 @@ describe('a counter', () => {
       'b replace',
       'a get',
       'a replace',
-      // It finds that nobody else has written.
+      // This read shows that no other process has written since.
       'a get',
       'a replace',
       'a replace',
     ]);
   });
 
-  it('writes what is added while a write is on its way at once, and tells each its own sum', async () => {
+  it('batches the adds made during a write into one PUT, and returns each caller its own sum', async () => {
     const { world, time, a } = await begun();
     const from = world.requests.length;
     const counter = orders(a);
@@ -80,12 +80,12 @@ describe('a counter', () => {
     expect(world.requestsOn(NAME, from)).toEqual(['a replace', 'a replace']);
   });
 
-  it('is set only when it is what is expected', async () => {
+  it('is changed by compareAndSet only if it has the expected value', async () => {
     const { world, time, a, b } = await begun();
     expect(await time.settled(orders(b).compareAndSet(2, 9))).toBe(false);
     expect(await time.settled(orders(b).compareAndSet(3, 10))).toBe(true);
     const from = world.requests.length;
-    // What this process knows is old: it looks before it says no.
+    // The cached value of `a` is stale, so it must read before it returns false.
     expect(await time.settled(orders(a).compareAndSet(10, 11))).toBe(true);
     expect(await time.settled(orders(a).compareAndSet(10, 12))).toBe(false);
     expect(world.requestsOn(NAME, from)).toEqual(['a get', 'a replace', 'a get']);
@@ -93,7 +93,7 @@ describe('a counter', () => {
     expect(stored(world)).toBe('11');
   });
 
-  it('refuses what is no whole number before it sends anything, and what is too much', async () => {
+  it('rejects non-integers without a request, and rejects a sum that overflows', async () => {
     const { world, time, a } = new World();
     for (const n of [0.5, Number.NaN, Infinity, 2 ** 53, '1' as unknown as number]) {
       expect(await rejection(orders(a).add(n))).toMatchObject({ code: 'INVALID_ARGUMENT' });
@@ -109,7 +109,7 @@ describe('a counter', () => {
     expect(await time.settled(accepted)).toBe(most - 1);
   });
 
-  it('keeps what others have put on its Lease, and its name', async () => {
+  it('preserves foreign labels and annotations on its Lease, and its original name', async () => {
     const { world, time, a } = new World();
     const counter = a.shared.counter('Orders of 2026');
     await time.settled(counter.add(1));
@@ -121,7 +121,7 @@ describe('a counter', () => {
     expect(labels).toEqual({ team: 'blue', 'leasehold.dev/role': 'state' });
   });
 
-  it('is corrected by hand', async () => {
+  it('continues from a manually edited value', async () => {
     const { world, time, a } = await begun();
     const text = must(world.store.peek(NAME)).metadata.annotations?.['leasehold.dev/state'] ?? '';
     const corrected = text.replace('value=3', 'value=100');
@@ -129,7 +129,7 @@ describe('a counter', () => {
     expect(await time.settled(orders(a).add(1))).toBe(101);
   });
 
-  it('is not what another kind of Lease is, and not one that cannot be read', async () => {
+  it('rejects a Lease of another kind, and one that cannot be parsed', async () => {
     const { world, time, a } = new World();
     const held = await time.settled(a.acquire('lock'));
     const foreign = { code: 'FOREIGN_LEASE' };
@@ -152,10 +152,10 @@ describe('a counter', () => {
   });
 });
 
-describe('an answer that is lost', () => {
+describe('a counter write that fails or loses its response', () => {
   for (const fault of [...FAULTS, { kind: 'lose-answer' } as const]) {
     const what = JSON.stringify(fault);
-    it(`of an add: counted once, with others in between or without: ${what}`, async () => {
+    it(`applies an add exactly once, with or without concurrent writers: ${what}`, async () => {
       for (const others of [0, 1, 5]) {
         const { world, time, a, b } = await begun();
         world.injectOnce(on('a', 'replace', NAME), fault);
@@ -172,7 +172,7 @@ describe('an answer that is lost', () => {
       }
     });
 
-    it(`of the CREATE: begins once: ${what}`, async () => {
+    it(`creates the counter only once: ${what}`, async () => {
       const { world, time, a, b } = new World();
       world.injectOnce(on('a', 'create', NAME), fault);
       const adding = Promise.all([orders(a).add(1), orders(b).add(1)]);
@@ -182,7 +182,7 @@ describe('an answer that is lost', () => {
     });
   }
 
-  it('of a set: not said to have failed when it was done', async () => {
+  it('returns true from a compareAndSet that was stored', async () => {
     const { world, time, a, b } = await begun();
     world.injectOnce(on('a', 'replace', NAME), { kind: 'lose-answer', after: 100 });
     const setting = orders(a).compareAndSet(3, 7);
@@ -191,7 +191,7 @@ describe('an answer that is lost', () => {
     expect(await time.settled(setting)).toBe(true);
   });
 
-  it('though the next add takes it back, whenever the late write lands', async () => {
+  it('applies a delayed add exactly once, even if the next add cancels it out', async () => {
     for (let lands = 50; lands < 110; lands += 0.5) {
       const { world, time, a } = await begun();
       world.injectOnce(on('a', 'replace', NAME), { kind: 'late', after: 50, lands });
@@ -203,7 +203,7 @@ describe('an answer that is lost', () => {
     }
   });
 
-  it('and the counter deleted meanwhile: nobody can tell', async () => {
+  it('fails with UNKNOWN_OUTCOME if the counter was deleted meanwhile', async () => {
     const { world, time, a, b } = await begun();
     world.injectOnce(on('a', 'replace', NAME), { kind: 'lose-answer', after: 100 });
     const adding = rejection(orders(a).add(1));
@@ -215,7 +215,7 @@ describe('an answer that is lost', () => {
     expect(await time.settled(orders(a).add(1))).toBe(2);
   });
 
-  it('and what the record says of writers garbled by hand: nobody can tell', async () => {
+  it('fails with UNKNOWN_OUTCOME if the writer annotations were corrupted meanwhile', async () => {
     const { world, time, a } = await begun();
     world.injectOnce(on('a', 'replace', NAME), { kind: 'lose-answer', after: 100 });
     const adding = rejection(orders(a).add(1));
@@ -228,7 +228,7 @@ describe('an answer that is lost', () => {
     expect(stored(world)).toBe('4');
   });
 
-  it('and so many others in between that it is forgotten: nobody can tell', async () => {
+  it('fails with UNKNOWN_OUTCOME if 64 other writers have evicted its entry meanwhile', async () => {
     const { world, time, a } = await begun();
     world.injectOnce(on('a', 'replace', NAME), { kind: 'lose-answer', after: 5_000 });
     const adding = rejection(orders(a).add(1));
@@ -243,8 +243,8 @@ describe('an answer that is lost', () => {
   });
 });
 
-describe('an add that is given up', () => {
-  it('before it is sent adds nothing', async () => {
+describe('an interrupted counter add', () => {
+  it('adds nothing if it never reached the API server', async () => {
     const { world, time, a } = await begun();
     a.host.cut = true;
     const stuck = orders(a).add(1, { timeout: '1s' });
@@ -253,7 +253,7 @@ describe('an add that is given up', () => {
     await time.advance(100);
     aborting.abort(new Error('enough'));
     const unsent = rejection(orders(a).add(1_000, { timeout: 200 }));
-    // They are in one batch, whose write is on its way.
+    // The first three adds share a batch, whose write is in flight.
     expect(await time.settled(aborted)).toMatchObject({ code: 'UNKNOWN_OUTCOME' });
     expect(await time.settled(unsent)).toMatchObject({ code: 'TIMEOUT' });
     expect(await time.settled(rejection(waiting))).toMatchObject({
@@ -267,7 +267,7 @@ describe('an add that is given up', () => {
     expect(await time.settled(orders(a).add(1))).toBe(4);
   });
 
-  it('is not sent again with those that go on', async () => {
+  it('is not resent with the other adds of its batch', async () => {
     const { time, a } = await begun();
     a.host.cut = true;
     const given = rejection(orders(a).add(10, { timeout: 500 }));
@@ -278,9 +278,9 @@ describe('an add that is given up', () => {
     expect(await time.settled(goesOn, 15_000)).toBe(4);
   });
 
-  it('in doubt is not done after somebody has looked', async () => {
+  it('with an unknown outcome cannot take effect after a later get', async () => {
     const { world, time, a } = await begun();
-    // Of the same moment as the look, before and after it.
+    // The delayed write arrives before, during or after the read.
     for (const lands of [100, 101, 102, 103, 104, 105, 110, 5_000]) {
       const before = await time.settled(orders(a).get());
       world.injectOnce(on('a', 'replace', NAME), { kind: 'late', after: 100, lands });
@@ -293,7 +293,7 @@ describe('an add that is given up', () => {
     }
   });
 
-  it('while all writes are refused adds nothing', async () => {
+  it('adds nothing if it times out while all writes are rejected', async () => {
     const { world, time, a } = await begun();
     const stop = world.injectEach(on('a', 'replace', NAME), { kind: 'refuse', status: 429 });
     const refused = rejection(orders(a).add(1, { timeout: 3_000 }));
@@ -304,7 +304,7 @@ describe('an add that is given up', () => {
     expect(a.eventsOf('api-trouble')).toHaveLength(1);
   });
 
-  it('by an abort that came before, sends nothing', async () => {
+  it('sends no request if its signal was already aborted', async () => {
     const { world, a } = new World();
     const options = { signal: AbortSignal.abort() };
     for (const call of [
@@ -317,7 +317,7 @@ describe('an add that is given up', () => {
     expect(world.requests).toEqual([]);
   });
 
-  it('by closing, with a write on its way and others that wait, leaves no timer', async () => {
+  it('completes on close if it is in flight, fails with CLOSED otherwise, and leaves no timer', async () => {
     const { world, time, a } = await begun();
     world.injectOnce(on('a', 'replace', NAME), { kind: 'slow', there: 50, back: 50 });
     const first = orders(a).add(1);
@@ -334,7 +334,7 @@ describe('an add that is given up', () => {
     expect(stored(world)).toBe('4');
   });
 
-  it('by closing, with an answer that is lost: may have been counted', async () => {
+  it('fails with UNKNOWN_OUTCOME if the client closes and the response is lost', async () => {
     const { world, time, a } = await begun();
     world.injectOnce(on('a', 'replace', NAME), { kind: 'lose-answer', after: 50 });
     const adding = rejection(orders(a).add(1));
@@ -343,7 +343,7 @@ describe('an add that is given up', () => {
     expect(await adding).toMatchObject({ code: 'UNKNOWN_OUTCOME' });
   });
 
-  it('by a refusal for good, says so', async () => {
+  it('reports a permanent FORBIDDEN, or UNKNOWN_OUTCOME if it may have been stored', async () => {
     const { world, time, a } = await begun();
     const stop = world.injectEach(on('a', 'replace', NAME), FORBIDDEN);
     expect(await time.settled(endOf(orders(a).add(1)))).toBe('FORBIDDEN');

@@ -11,7 +11,7 @@ const DETECT = { detectDeadlock: true } as const;
 
 type Runner = Pick<Lock, 'run'> | Semaphore;
 
-/** Takes the second lock while it holds the first; resolves with how that ended. */
+/** Takes the second lock while holding the first. Resolves with `done` or the error code. */
 function nested(
   world: World,
   first: Runner,
@@ -37,8 +37,8 @@ function circle(world: World, options: readonly AcquireOptions[]): Promise<strin
 const reads = (process: VirtualProcess): Lock => process.lock('x', { mode: 'shared' });
 const warnings = (process: VirtualProcess | undefined) => process?.eventsOf('deadlock') ?? [];
 
-describe('a deadlock', () => {
-  it.each([2, 3, 5])('of %i processes ends with one that is refused', async (count) => {
+describe('deadlock detection', () => {
+  it.each([2, 3, 5])('fails exactly one wait in a cycle of %i processes', async (count) => {
     const { world } = new World();
     const ends = circle(world, Array<AcquireOptions>(count).fill(DETECT));
     const { value: results, took } = await world.timed(Promise.all(ends), 4 * TTL);
@@ -47,7 +47,7 @@ describe('a deadlock', () => {
     expect(results.filter((end) => end === 'done')).toHaveLength(count - 1);
   });
 
-  it('is warned of once in each process, and left alone unless somebody wants to be refused', async () => {
+  it('warns once in each process, and fails no wait unless detectDeadlock is set', async () => {
     const { world, time, a, b } = new World();
     const processes = [a, b];
     const ends = [nested(world, a.lock('x'), a.lock('y')), nested(world, b.lock('y'), b.lock('x'))];
@@ -61,9 +61,9 @@ describe('a deadlock', () => {
     expect(await Promise.all(ends)).toEqual(['CLOSED', 'CLOSED']);
   });
 
-  it('goes on while one of those who wait need not be awaited', async () => {
+  it('fails no wait if the cycle contains a wait that may not be awaited', async () => {
     const { world, time, a, b } = new World();
-    // Made inside of run, where nobody awaits it: x is given back in the end.
+    // The wait starts inside `run` but is not awaited, so x is eventually released.
     let later: Promise<Held> | undefined;
     const ofA = a.lock('x').run(async () => {
       later = a.lock('y').acquire();
@@ -77,7 +77,7 @@ describe('a deadlock', () => {
     expect(warnings(b)).toHaveLength(1);
   });
 
-  it('is none while the one that is waited for gets on', async () => {
+  it('reports nothing if the awaited holder can make progress', async () => {
     const { world, time, a, b, c } = new World();
     const ofC = c.lock('z').run(() => sleep(world, 6 * TTL));
     await time.advance(100);
@@ -90,7 +90,7 @@ describe('a deadlock', () => {
     expect([a, b, c].flatMap(warnings)).toEqual([]);
   });
 
-  it('is none by itself when a process holds for one task and waits for another', async () => {
+  it('reports nothing if a process holds a lock in one task and waits in an unrelated one', async () => {
     const { time, a, b } = new World();
     const [x, y] = await time.settled(Promise.all([a.lock('x').acquire(), b.lock('y').acquire()]));
     const waiting = [a.lock('y').acquire(DETECT), b.lock('x').acquire(DETECT)];
@@ -101,7 +101,7 @@ describe('a deadlock', () => {
     expect(held.map(({ valid }) => valid)).toEqual([true, true]);
   });
 
-  it('is known of holds that are named', async () => {
+  it('considers the holds passed in detectDeadlock.holding', async () => {
     const { time, a, b } = new World();
     const [x, y] = await time.settled(
       Promise.all([a.locks.lockAll(['x']).acquire(), b.lock('y').acquire()]),
@@ -119,7 +119,7 @@ describe('a deadlock', () => {
     expect((await time.settled(ofB, TTL)).valid).toBe(true);
   });
 
-  it('is found where lockAll is one of those who wait', async () => {
+  it('finds a cycle that includes a lockAll', async () => {
     const { world, time, a, b } = new World();
     const ofA = a.locks.lockAll(['x', 'y']);
     const running = [
@@ -129,7 +129,7 @@ describe('a deadlock', () => {
     expect(await time.settled(Promise.all(running), 4 * TTL)).toEqual(['DEADLOCK', 'done']);
   });
 
-  it('is found within one process', async () => {
+  it('finds a cycle within one process', async () => {
     const { world, time, a } = new World();
     const ends = [
       nested(world, a.lock('x'), a.lock('y'), DETECT),
@@ -139,7 +139,7 @@ describe('a deadlock', () => {
     expect([...results].sort()).toEqual(['DEADLOCK', 'done']);
   });
 
-  it('is found behind others of the same process', async () => {
+  it('finds a cycle through a wait that is queued behind another caller of the same process', async () => {
     const { world, time, a, b } = new World();
     const ofB = nested(world, b.lock('y'), b.lock('x'), DETECT);
     const ofA = a.lock('x').run(async () => {
@@ -152,7 +152,7 @@ describe('a deadlock', () => {
     expect([...ends].sort()).toEqual(['DEADLOCK', 'done']);
   });
 
-  it('is found among readers that a writer keeps waiting', async () => {
+  it('finds a cycle through a reader that is queued behind a writer', async () => {
     const { world, time, a, b, c: w } = new World();
     const ofA = nested(world, reads(a), a.lock('y'), DETECT);
     await time.advance(100);
@@ -164,7 +164,7 @@ describe('a deadlock', () => {
     await time.settled(writing, TTL);
   });
 
-  it('is none among readers who could all read', async () => {
+  it('fails no wait among readers that can share the lock', async () => {
     const { world, time, a, b, c } = new World();
     const writing = c.lock('x').run(() => sleep(world, 5 * TTL));
     await time.advance(100);
@@ -176,7 +176,7 @@ describe('a deadlock', () => {
     expect(await time.settled(Promise.all(ends), TTL)).toEqual(['done', 'done']);
   });
 
-  it('is found among those who hold permits and want more', async () => {
+  it('finds a cycle among permit holders that wait for more permits', async () => {
     const { world, time } = new World();
     const work = (name: string): Promise<string> => {
       const gpus = world.process(name).locks.semaphore('gpus', 2);
@@ -186,7 +186,7 @@ describe('a deadlock', () => {
     expect([...results].sort()).toEqual(['DEADLOCK', 'done']);
   });
 
-  it('is none while another permit may come back', async () => {
+  it('reports nothing while another permit may still be released', async () => {
     const { world, time, a, b, c } = new World();
     const gpus = (process: VirtualProcess) => process.locks.semaphore('gpus', 2);
     const other = gpus(c).run(() => sleep(world, 6 * TTL));
@@ -203,31 +203,31 @@ describe('a deadlock', () => {
     expect([a, b].flatMap(warnings)).toEqual([]);
   });
 
-  it('is none when one of those who wait has died', async () => {
+  it('fails no wait if a process in the cycle has died', async () => {
     const { world, time, a, b } = new World();
     void nested(world, a.lock('x'), a.lock('y'), DETECT);
     const ofB = nested(world, b.lock('y'), b.lock('x'), DETECT);
-    // Both have told of their waits, and each has looked.
+    // By then, both processes have published their waits and scanned for a cycle.
     await time.advance(13_000);
     a.crash();
     expect(await time.settled(ofB, 4 * TTL)).toBe('done');
   });
 
-  it('is none when a wait ends in time, whatever its session has told before', async () => {
+  it('fails no wait if another wait in the cycle has timed out but is still published', async () => {
     const { world, time, a, b } = new World();
     const ofB = nested(world, b.lock('y'), b.lock('x'), DETECT);
     const ofA = a.lock('x').run(async () => {
       await sleep(world, 200);
       const wait = a.lock('y').acquire({ ...DETECT, timeout: 8_000 });
       expect(await rejection(wait)).toMatchObject({ code: 'TIMEOUT' });
-      // Its session tells of the wait still, until its next renewal; the entry may stay in the queue.
+      // The session lists the wait until its next renewal, and the entry may stay in the queue.
       await sleep(world, 4 * TTL);
     });
     await time.settled(ofA);
     expect(await time.settled(ofB, TTL)).toBe('done');
   });
 
-  it('is not looked for when what was held has been given back', async () => {
+  it('does not scan once the caller has released its other locks', async () => {
     const { world, time, a, b } = new World();
     const y = await time.settled(b.lock('y').acquire());
     const session = sessionOf(world, 'b').metadata.name;
@@ -235,7 +235,7 @@ describe('a deadlock', () => {
     await time.settled(
       a.lock('x').run(async () => {
         waiting.push(a.lock('y').acquire());
-        // A moment after the end, where the run is still known.
+        // Acquire shortly after `run` has ended, but still in its async context.
         void sleep(world, 1_000).then(() => waiting.push(a.lock('y').acquire(DETECT)));
         await sleep(world, 500);
       }),
@@ -247,7 +247,7 @@ describe('a deadlock', () => {
     for (const held of waiting) await world.passOn(held);
   });
 
-  it('costs nothing while nothing is held, and little else', async () => {
+  it('sends no requests while no lock is held, and few otherwise', async () => {
     const { world, time, a, b } = new World();
     const y = await time.settled(b.lock('y').acquire());
     const gets = (name: string): number => world.requests.filter(on('a', 'get', name)).length;
@@ -259,7 +259,7 @@ describe('a deadlock', () => {
     expect(sessionOf(world, 'a').metadata.annotations?.[WAITS_ANNOTATION]).toMatch(
       /^1:inside:default\/y:\w+-\d+:\w+-\d+$/,
     );
-    // After one ttl and after three: one for the lock, beside its polls, and one for the session.
+    // The scans after one and three TTLs each read the holder's session once.
     expect(gets(sessionOf(world, 'b').metadata.name) - before.session).toBe(2);
     await time.settled(y.release());
     expect(await time.settled(running, TTL)).toBe('done');

@@ -19,33 +19,33 @@ async function crashedHolder(): Promise<World> {
   return world;
 }
 
-describe('a dead holder', () => {
-  it('is recovered by one waiter within a ttl and a little', async () => {
+describe('a dead lock holder', () => {
+  it('is replaced by a waiter after about one TTL', async () => {
     const { world, time, b } = await crashedHolder();
     const { value: held, took } = await world.timed(b.acquire('x'));
     expect(took).toBeGreaterThan(TTL - 5_000 - 100);
     expect(took).toBeLessThan(TTL + 3_000);
     expect(b.eventsOf('session-revoked')).toHaveLength(1);
     await time.settled(held.release());
-    // The revoked session is buried a ttl later.
+    // The revoked session is deleted one TTL later.
     await time.advance(TTL + 1_000);
     expect(sessionsIn(world).filter((name) => name.startsWith('dead'))).toEqual([]);
   });
 
-  it('that has left more than one lock costs a ttl once, however late the others are found', async () => {
+  it('with several locks delays a waiter by a TTL only for the first lock', async () => {
     const { world, time } = new World();
     const [dead, b] = [world.process('dead'), world.process('b')];
     for (const lock of ['x', 'y', 'z']) await time.settled(dead.acquire(lock));
     dead.crash();
     await time.settled(b.acquire('x'));
-    // Blank still, and then buried.
+    // Lock y is acquired while the revoked session still exists, and z after it was deleted.
     await time.advance(TTL - 5_000);
     await time.settled(b.acquire('y'), 3_000);
     await time.advance(4 * TTL);
     await time.settled(b.acquire('z'), 3_000);
   });
 
-  it('with dead waiters behind it does not cost a ttl for each', async () => {
+  it('with 20 dead waiters behind it does not cost one TTL per waiter', async () => {
     const { world, time } = new World();
     const dead = world.process('dead');
     await time.settled(dead.acquire('x'));
@@ -62,7 +62,7 @@ describe('a dead holder', () => {
   });
 
   it.each(['acquire', 'tryAcquire'] as const)(
-    'whose session Lease is gone is waited for a ttl by %s',
+    'whose session Lease was deleted blocks %s for one TTL',
     async (how) => {
       const { world, time, b } = await crashedHolder();
       world.store.removeByHand(sessionOf(world, 'dead').metadata.name);
@@ -73,14 +73,14 @@ describe('a dead holder', () => {
     },
   );
 
-  it('is not kept alive by people who label its session', async () => {
+  it('is detected even if the labels of its session keep changing', async () => {
     const { world } = await crashedHolder();
     editInLoop(world, sessionOf(world, 'dead').metadata.name, () => 300);
     const { took } = await world.timed(world.process('b').acquire('x'));
     expect(took).toBeLessThan(TTL + 4_000);
   });
 
-  it('is found dead by short waits that add up', async () => {
+  it('is detected across several short waits', async () => {
     const { time, b } = await crashedHolder();
     const startedAt = time.now;
     for (;;) {
@@ -91,7 +91,7 @@ describe('a dead holder', () => {
     expect(time.now - startedAt).toBeLessThan(TTL + 6_000);
   });
 
-  it('is revoked once the API server is back, without a storm of requests before', async () => {
+  it('is revoked after an API outage, without a retry storm during the outage', async () => {
     const { world, time, b } = await crashedHolder();
     const waiting = b.acquire('x');
     await time.advance(10_000);
@@ -105,7 +105,7 @@ describe('a dead holder', () => {
     await time.settled(waiting, TTL + 5_000);
   });
 
-  it('does not make a waiter spin that may not revoke', async () => {
+  it('does not cause a busy loop in a waiter that is forbidden to revoke it', async () => {
     const { world, time, b } = await crashedHolder();
     world.injectEach(on('b', 'replace', sessionOf(world, 'dead').metadata.name), FORBIDDEN);
     const waiting = rejection(b.acquire('x', { timeout: '60s' }));
@@ -115,7 +115,7 @@ describe('a dead holder', () => {
 });
 
 describe('tryAcquire', () => {
-  it('is undefined while a live process holds', async () => {
+  it('returns undefined while a live process holds the lock', async () => {
     const { world, time, b, held } = await locked();
     await time.advance(600_000);
     const startedAt = time.now;
@@ -130,7 +130,7 @@ describe('tryAcquire', () => {
     expect(other?.valid).toBe(true);
   });
 
-  it('recovers a lock that was abandoned two ttl ago in a ttl', async () => {
+  it('takes one TTL to recover a lock whose holder died two TTLs ago', async () => {
     const { world, time, b, c } = await crashedHolder();
     const early = await time.settled(b.tryAcquire('x'));
     expect(early).toBeUndefined();
@@ -141,7 +141,7 @@ describe('tryAcquire', () => {
     expect(took).toBeGreaterThanOrEqual(TTL);
   });
 
-  it('spares a holder that renews late, though the clock of an API server is far ahead', async () => {
+  it('does not revoke a holder that renews late, even if an API server clock is far ahead', async () => {
     const { world, time, a, held, b } = await locked();
     await time.advance(TTL / 3 + 100);
     const [, ahead] = world.controlPlane.servers;
@@ -151,7 +151,7 @@ describe('tryAcquire', () => {
     }
     const trying = b.tryAcquire('x');
     await time.advance(10);
-    // The next renewal is late, and in time: it is valid for 0.8 ttl.
+    // The next renewal is late but still in time, because a session is valid for 0.8 TTL.
     a.host.stall(TTL * 0.5);
     await time.advance(TTL * 0.6);
     expect(held.valid).toBe(true);
@@ -159,7 +159,7 @@ describe('tryAcquire', () => {
     expect(world.holders('x')).toHaveLength(1);
   });
 
-  it('removes a record without entries', async () => {
+  it('acquires a lock whose record has no entries', async () => {
     const { world, time } = new World();
     world.store.create({
       metadata: { name: 'x', labels: { 'leasehold.dev/role': 'lock' } },
@@ -182,12 +182,12 @@ describe('tryAcquire', () => {
   });
 });
 
-describe('a session that is missing', () => {
-  it('is dead only when a read has found it so', async () => {
+describe('a missing session', () => {
+  it('counts as dead only after a GET has confirmed that it is missing', async () => {
     const { world, time, a, waiting } = await contended(1_000);
     const { name } = sessionOf(world, 'a').metadata;
     const stop = world.injectEach(on('b', 'get', name), { kind: 'lose-request', after: 30 });
-    // Its watch tells b; that could be the event of another Lease, too.
+    // Process b sees the deletion on its watch, but that event could belong to an earlier Lease with the same name.
     world.store.removeByHand(name);
     a.crash();
     await time.advance(60_000);

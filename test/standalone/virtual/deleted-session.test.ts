@@ -8,12 +8,12 @@ import { SupervisedWorld } from './world/supervised.ts';
 import { LOCK, SERVICE, ServerWorld, acquire } from './world/lock-servers.ts';
 import { World } from './world/world.ts';
 
-/** From a deletion until the next renewal finds it. */
+/** The longest time from the deletion of a session until a renewal detects it. */
 const UNNOTICED_MS = TTL / 3;
 
 describe('a process whose session was deleted', () => {
   it.each(['exclusive', 'shared', 'permit'] as const)(
-    'passes its lock on (%s) when the work under it has ended',
+    'releases its lock (%s) as soon as the work has ended',
     async (mode) => {
       const { world, time, a, b } = new World();
       let endedAt = Infinity;
@@ -38,7 +38,7 @@ describe('a process whose session was deleted', () => {
     },
   );
 
-  it('goes on with a release that was under way', async () => {
+  it('completes a release that was in progress', async () => {
     const { world, time, a, held, waiting } = await contended(100);
     const heal = world.injectEach(on('a', 'replace', 'x'), FAILS);
     const releasing = held.release();
@@ -49,7 +49,7 @@ describe('a process whose session was deleted', () => {
     await time.settled(Promise.all([waiting, releasing]), 2_000);
   });
 
-  it('does not try to release its lock for ever', async () => {
+  it('stops retrying a failing release within a TTL', async () => {
     const { world, time, a, held } = await locked();
     world.injectEach(on('a', 'remove', 'x'), FAILS);
     const releasing = held.release();
@@ -58,7 +58,7 @@ describe('a process whose session was deleted', () => {
     expect(a.host.timers).toBe(0);
   });
 
-  it('leaves a queue before it joins it again', async () => {
+  it('removes its old queue entry before it queues again', async () => {
     const { world, time, b, c, held, waiting: second } = await contended(100);
     const third = c.acquire('x');
     await time.advance(100);
@@ -70,7 +70,7 @@ describe('a process whose session was deleted', () => {
     await time.settled(second, 100);
   });
 
-  it.each(['leave', 'close'])('is no member of a group after its %s', async (how) => {
+  it.each(['leave', 'close'])('removes its group entry on %s', async (how) => {
     const { world, time, a } = new World();
     const membership = await time.settled(a.groups.group('x').join());
     deleteSessions(world, a);
@@ -79,7 +79,7 @@ describe('a process whose session was deleted', () => {
     expect(world.store.peek('x')).toBeUndefined();
   });
 
-  it('leaves its lock to the lock-delay', async () => {
+  it('does not release a lock that has a lock-delay', async () => {
     const { world, time, a, b } = new World();
     const ask = { mode: 'exclusive', lockDelay: 5 } as const;
     const working = rejection(a.lock('x', ask).run(({ signal }) => firstAbort(signal)));
@@ -93,7 +93,7 @@ describe('a process whose session was deleted', () => {
     expect(time.now).toBeGreaterThanOrEqual(deletedAt + TTL + 5_000);
   });
 
-  it('keeps its lock for a ttl if nobody knows what works under it', async () => {
+  it('keeps a lock from acquire() for a TTL, because its work cannot be tracked', async () => {
     const { world, time, a, held, waiting } = await contended(100);
     deleteSessions(world, a);
     const deletedAt = time.now;
@@ -102,7 +102,7 @@ describe('a process whose session was deleted', () => {
     expect(time.now).toBeGreaterThanOrEqual(deletedAt + TTL);
   });
 
-  it('leaves what it has not released to its supervisor', async () => {
+  it('leaves unreleased locks for its supervisor to release', async () => {
     const { world, time, a, waiting } = await contended(100, { world: new SupervisedWorld() });
     deleteSessions(world, a);
     await time.advance(UNNOTICED_MS);
@@ -111,7 +111,7 @@ describe('a process whose session was deleted', () => {
     await time.settled(waiting, 10);
   });
 
-  it('keeps a lock of a server for as long as a program relies on what its sidecar has said', async () => {
+  it('keeps a lock-server lock for as long as the sidecar has promised it to a client', async () => {
     const { world, time, a, b } = new ServerWorld();
     world.serve('server');
     const acquireIt = (signal: AbortSignal) => a.server(SERVICE).lock(LOCK).acquire({ signal });

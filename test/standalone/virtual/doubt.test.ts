@@ -3,14 +3,14 @@ import { FAULTS, endOf, on, rejection, sessionOf, sessionsIn } from './world/hel
 import { contended, locked } from './world/locked.ts';
 import { World } from './world/world.ts';
 
-describe('an answer that is lost', () => {
-  it('of the CREATE of a session: one that is revoked before it is found is not begun', async () => {
+describe('a write that fails or loses its response', () => {
+  it('does not use a session that was revoked before its CREATE was confirmed', async () => {
     const { world, time, store, a, b } = new World();
     world.injectOnce(on('a', 'create'), { kind: 'lose-answer', after: 2_000 });
     const acquiring = a.acquire('x');
     await time.runUntil(() => sessionsIn(world).length === 1, 1_000);
     const { name } = sessionOf(world, 'a').metadata;
-    // By a person, or as its container is said to have ended.
+    // Revoke the session, as an administrator or the operator would.
     store.editByHand(name, {}, { holderIdentity: '' });
     const held = await time.settled(acquiring, 11_000);
     const waiting = b.acquire('x');
@@ -24,19 +24,19 @@ describe('an answer that is lost', () => {
 
   for (const fault of [...FAULTS, { kind: 'lose-answer' } as const]) {
     const what = JSON.stringify(fault);
-    it(`of the CREATE of a session: ${what}`, async () => {
+    it(`is recovered from when creating a session: ${what}`, async () => {
       const { world, time, a } = new World();
       world.injectOnce(on('a', 'create'), fault);
       const held = await time.settled(a.acquire('x'), 11_000);
       expect(held.valid).toBe(true);
       await time.settled(a.close());
       await time.advance(5_000);
-      // A CREATE that lands after the end leaves a session that nobody names nor renews.
+      // A CREATE that arrives after the client has closed leaves an orphaned session.
       const landsTooLate = fault.kind === 'late' && fault.lands > 1_000;
       expect(world.store.names()).toHaveLength(landsTooLate ? 1 : 0);
     });
 
-    it(`of the CREATE of a lock: ${what}`, async () => {
+    it(`is recovered from when creating a lock: ${what}`, async () => {
       const { world, time, a, b } = new World();
       world.injectOnce(on('a', 'create', 'x'), fault);
       const held = await time.settled(a.acquire('x'), 11_000);
@@ -49,7 +49,7 @@ describe('an answer that is lost', () => {
       expect(world.store.peek('x')).toBeUndefined();
     });
 
-    it(`of the join: ${what}`, async () => {
+    it(`is recovered from when joining the queue: ${what}`, async () => {
       const { world, time, b, held } = await locked();
       world.injectOnce(on('b', 'patch', 'x'), fault);
       const waiting = b.acquire('x');
@@ -60,7 +60,7 @@ describe('an answer that is lost', () => {
       expect(world.store.peek('x')).toBeUndefined();
     });
 
-    it(`of the release, with and without a waiter: ${what}`, async () => {
+    it(`is recovered from when releasing, with or without a waiter: ${what}`, async () => {
       const { world, time, a, b, held, waiting } = await contended(2_000);
       world.injectOnce(on('a', 'replace', 'x'), fault);
       const releasing = held.release();
@@ -73,7 +73,7 @@ describe('an answer that is lost', () => {
       await world.closeAll(a, b);
     });
 
-    it(`of a renewal: ${what}`, async () => {
+    it(`is recovered from when renewing a session: ${what}`, async () => {
       const { world, time, a, held } = await locked();
       world.injectOnce(on('a', 'replace'), fault);
       await time.advance(60_000);
@@ -83,11 +83,11 @@ describe('an answer that is lost', () => {
   }
 });
 
-describe('a CREATE that lands after its attempt was given up', () => {
-  it('is disowned in public, and dropped by the others', async () => {
+describe('a lock CREATE that arrives after its caller gave up', () => {
+  it('is listed as abandoned on the session, and removed by other processes', async () => {
     const { world, time, a, b } = new World();
     world.injectOnce(on('a', 'create', 'x'), { kind: 'late', after: 20, lands: 10_000 });
-    // Later CREATEs of the lock do not get through.
+    // Drop all later CREATEs of the lock.
     world.injectEach(on('a', 'create', 'x'), { kind: 'unsent' });
     const waiting = rejection(a.acquire('x', { timeout: '500ms' }));
     expect(await time.settled(waiting)).toMatchObject({ code: 'TIMEOUT' });
@@ -102,12 +102,12 @@ describe('a CREATE that lands after its attempt was given up', () => {
     await world.passOn(b.acquire('x'), 5_000);
     expect(world.store.peek('x')).toBeUndefined();
     await time.settled(Promise.all([a.close(), b.close()]));
-    // A session with a void attempt is blanked rather than deleted.
+    // A session with an abandoned attempt is revoked instead of deleted.
     expect(sessionsIn(world)).toHaveLength(1);
     expect(sessionOf(world, 'a').spec?.holderIdentity).toBe('');
   });
 
-  it('does not stand in the way of its own process either', async () => {
+  it('does not block the process that sent it', async () => {
     for (const way of ['acquire', 'tryAcquire'] as const) {
       const { world, time, a } = new World();
       world.injectOnce(on('a', 'create', 'x'), { kind: 'late', after: 20, lands: 5_000 });
@@ -123,7 +123,7 @@ describe('a CREATE that lands after its attempt was given up', () => {
     }
   });
 
-  it('of a try that was given up is void too', async () => {
+  it('is also abandoned if tryAcquire sent it', async () => {
     const { world, time, a, b } = new World();
     const held = await time.settled(b.acquire('x'));
     world.injectOnce(on('a', 'create', 'x'), { kind: 'late', after: 20, lands: 3_000 });
@@ -136,8 +136,8 @@ describe('a CREATE that lands after its attempt was given up', () => {
   });
 });
 
-describe('a session with too many void attempts', () => {
-  /** With a lock of that session, and one of the next. */
+describe('a session with too many abandoned attempts', () => {
+  /** Sets up one lock held by the exhausted session, and one held by its replacement. */
   async function replaced() {
     const { world, time, a } = new World();
     const kept = await time.settled(a.acquire('kept'));
@@ -147,21 +147,21 @@ describe('a session with too many void attempts', () => {
     });
     for (let turn = 0; turn < 256; turn += 1) {
       await time.settled(endOf(a.lock('x').tryAcquire()));
-      // Who tries again at once is taken for a loop.
+      // Pause, because immediate retries would be treated as a busy loop.
       await time.advance(40);
     }
     stop();
     return { world, time, a, kept, held: await time.settled(a.acquire('x'), 5_000) };
   }
 
-  it('does not keep a client from closing in an outage', async () => {
+  it('does not prevent the client from closing during an outage', async () => {
     const { time, a, kept } = await replaced();
     a.host.cut = true;
     void kept.release();
     await expect(time.settled(a.close(), 60_000)).resolves.toBeUndefined();
   });
 
-  it('takes no new ones, and ends with its last lock', async () => {
+  it('is not used for new locks, and ends when its last lock is released', async () => {
     const { world, time, a, kept, held } = await replaced();
     await time.advance(20_000);
     expect(sessionsIn(world)).toHaveLength(2);

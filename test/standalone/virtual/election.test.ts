@@ -9,7 +9,7 @@ import { LEASE_DURATION, RENEW_DEADLINE, RETRY_PERIOD } from './world/times.ts';
 import { World } from './world/world.ts';
 
 describe('an election', () => {
-  it('without a leader is won by one CREATE, as client-go writes it', async () => {
+  it('without a Lease is won by a single CREATE in the format of client-go', async () => {
     const { world, time, term } = await led();
     expect(world.requestsOn('controller').filter((sent) => sent !== 'a watch')).toEqual([
       'a create',
@@ -31,7 +31,7 @@ describe('an election', () => {
     expect(term.validFor).toBeGreaterThan(RENEW_DEADLINE - RETRY_PERIOD - 100);
   });
 
-  it('whose leader is dead is taken over after the lease duration, and not before', async () => {
+  it('replaces a dead leader after the lease duration, and not before', async () => {
     const { world, time, a, term, waiting } = await contested(60_000);
     a.process.crash();
     const crashedAt = time.now;
@@ -43,7 +43,7 @@ describe('an election', () => {
     expect(leaseOf(world).spec).toMatchObject({ holderIdentity: 'b_1', leaseTransitions: 1 });
   });
 
-  it('is handed over within milliseconds by a resignation', async () => {
+  it('gets a new leader within milliseconds of a resignation', async () => {
     const { world, time, term, waiting } = await contested(5_000);
     const resignedAt = time.now;
     const resigning = term.resign();
@@ -55,7 +55,7 @@ describe('an election', () => {
     expect(leaseOf(world).spec).toMatchObject({ holderIdentity: 'b_1', leaseTransitions: 1 });
   });
 
-  it('is given up over another connection if the one that there was is dead', async () => {
+  it('retries a resignation over a new connection if the current one is dead', async () => {
     const { time, a, term, waiting } = await contested(5_000);
     a.process.host.cut = true;
     const resigning = term.resign();
@@ -64,7 +64,7 @@ describe('an election', () => {
     await time.settled(Promise.all([waiting, resigning]), RENEW_DEADLINE / 2);
   });
 
-  it('leaves a free Lease behind when nobody stands', async () => {
+  it('leaves a free Lease after a resignation if there is no other candidate', async () => {
     const { world, time, a, term } = await led();
     await time.settled(term.resign());
     expect(leaseOf(world).spec).toMatchObject({ holderIdentity: '', leaseDurationSeconds: 1 });
@@ -73,7 +73,7 @@ describe('an election', () => {
     expect(a.process.host.timers).toBe(0);
   });
 
-  it('goes to the candidate whom the leader names, if it comes within a retry period', async () => {
+  it('is transferred to the named successor if it campaigns within one retry period', async () => {
     for (const named of ['c_1', 'nobody']) {
       const { world, time, b, term } = await led();
       const c = candidate(world, 'c');
@@ -99,7 +99,7 @@ describe('an election', () => {
     }
   });
 
-  it('goes to the candidate whom the leader names, also if its work resigns when it is told', async () => {
+  it('is transferred to the named successor even if the work resigns on abort', async () => {
     const { world, time, b, term } = await led();
     const c = candidate(world, 'c');
     void b.lead();
@@ -111,7 +111,7 @@ describe('an election', () => {
     expect(world.requests.filter(on('a', 'replace'))).toHaveLength(1);
   });
 
-  it('stands an outage that is shorter than the renew deadline', async () => {
+  it('keeps its leader through an outage shorter than the renew deadline', async () => {
     const { world, time, a, b, term } = await led();
     void b.lead();
     for (let round = 0; round < 5; round += 1) {
@@ -122,7 +122,7 @@ describe('an election', () => {
     expect(term.valid).toBe(true);
   });
 
-  it('is lost at the renew deadline by the own clock, before anybody takes over', async () => {
+  it('ends the term of a partitioned leader at the renew deadline, before any takeover', async () => {
     const { time, a, term, waiting } = await contested(30_000);
     a.process.host.cut = true;
     const cutAt = time.now;
@@ -135,7 +135,7 @@ describe('an election', () => {
     expect(time.now - lostAt).toBeGreaterThanOrEqual(LEASE_DURATION - RENEW_DEADLINE);
   });
 
-  it('stands edits of labels by others', async () => {
+  it('keeps its leader when the labels of the Lease are edited', async () => {
     const { world, time, term } = await led();
     for (let edits = 0; edits < 20; edits += 1) {
       await time.advance(700);
@@ -145,23 +145,23 @@ describe('an election', () => {
     expect(leaseOf(world).metadata.labels).toEqual({ edits: '19' });
   });
 
-  it('takes over from a dead leader although people edit its labels', async () => {
+  it('replaces a dead leader even if the labels of the Lease keep changing', async () => {
     const { world, time, a, b } = await led();
     a.process.crash();
     editInLoop(world, 'controller', () => 900);
     await time.settled(b.lead(), LEASE_DURATION + 3_000);
   });
 
-  it('waits for its own lease duration although somebody shortens that of the leader', async () => {
+  it('is not taken over early when leaseDurationSeconds is shortened by hand', async () => {
     const { world, a, term } = await contested(5_000);
     world.store.editByHand('controller', {}, { leaseDurationSeconds: 1 });
-    // Before it can write the right one again.
+    // Pause the leader before it can restore the correct duration.
     await world.standstill(a.process, 6_000);
     expect(term.valid).toBe(true);
     expect(leaseOf(world).spec?.holderIdentity).toBe('a_1');
   });
 
-  it('asks a guard that says later once a second at most, and tells of that once', async () => {
+  it('retries at most once per second while the guard denies a takeover, and reports that once', async () => {
     const { world, time, a, b } = await led();
     a.process.crash();
     const waiting = b.lead();
@@ -177,7 +177,7 @@ describe('an election', () => {
     expect(b.process.eventsOf('api-trouble')).toHaveLength(1);
   });
 
-  it('tells of each trouble once, however often it is read meanwhile', async () => {
+  it('reports an API error once per incident, even if reads succeed in between', async () => {
     const { world, time, a, b } = await led();
     a.process.crash();
     const waiting = b.lead();
@@ -196,7 +196,7 @@ describe('an election', () => {
     expect(b.process.eventsOf('api-trouble')).toHaveLength(2);
   });
 
-  it('knows its own writes again whose answers were lost', async () => {
+  it('recognizes its own winning write after the response was lost', async () => {
     const given = new World();
     given.injectOnce(on('a', 'create'), { kind: 'lose-answer', after: 50 });
     const { world, time, a, b, term } = await led(given);
@@ -212,14 +212,14 @@ describe('an election', () => {
     expect(next.valid).toBe(true);
   });
 
-  it('is led soon by who has won it on a connection that died before the answer', async () => {
+  it('starts the term promptly if the connection died before the response to the winning write', async () => {
     const { world, time, term, waiting: winning } = await contested(1_000);
     world.injectOnce(on('b', 'replace'), { kind: 'lose-answer' });
     await time.settled(term.resign());
     await time.settled(winning, RENEW_DEADLINE / 2 + 500);
   });
 
-  it('is led for the renew deadline from the write that won it, however late that is found', async () => {
+  it('counts the renew deadline from the winning write, however late the win is detected', async () => {
     const { world, time, b, term, waiting: winning } = await contested(1_000);
     let sentAt = 0;
     world.injectOnce(on('b', 'replace'), { kind: 'lose-answer', after: 3_000 }, () => {
@@ -233,7 +233,7 @@ describe('an election', () => {
     expect(time.now - sentAt).toBeCloseTo(RENEW_DEADLINE);
   });
 
-  it('that was won by a write whose answer was lost is given back by who has given up meanwhile', async () => {
+  it('releases the Lease if the client closes while the response to its winning write is lost', async () => {
     const { world, time, a, b } = unled();
     world.injectOnce(on('a', 'create'), { kind: 'lose-answer', after: 2_000 });
     const campaign = rejection(a.lead());
@@ -244,7 +244,7 @@ describe('an election', () => {
     await time.settled(next, 3_000);
   });
 
-  it('is given back for every campaign that was given up before its client is closed', async () => {
+  it('releases a Lease won by any aborted campaign before the client closes', async () => {
     const { world, time, a } = unled();
     world.injectOnce(on('a', 'create'), { kind: 'slow', there: 3_000, back: 1 });
     const stop = new AbortController();
@@ -271,10 +271,10 @@ describe('an election', () => {
     expect(next.signal.reason).toMatchObject({ code: 'LOST' });
   });
 
-  it('ends a term that was freed by hand, also where the next leader has the same identity', async () => {
+  it('ends a term whose Lease was freed by hand, even if the next leader has the same identity', async () => {
     const { world, time } = new World();
     const options = { identity: 'web-0' };
-    // Not watched by the invariants: until its next renewal the first one believes to lead.
+    // Bypass the invariant checks, because the first leader believes that it leads until its next renewal.
     const term = await time.settled(candidate(world, 'a', options).election.acquire());
     const next = candidate(world, 'b', options).election.acquire();
     await time.advance(1_000);
@@ -284,7 +284,7 @@ describe('an election', () => {
     expect(term.valid).toBe(false);
   });
 
-  it('does not touch a Lease of the coordinated leader election', async () => {
+  it('rejects a Lease that is managed by coordinated leader election', async () => {
     const { world, time } = new World();
     const lease = {
       metadata: { name: 'controller' },
@@ -296,7 +296,7 @@ describe('an election', () => {
   });
 
   it.each(['state', 'lock', 'session'])(
-    'does not take a %s of the same name, free or expired as it looks',
+    'does not take a %s Lease of the same name, even if it looks free or expired',
     async (role) => {
       const labels = { 'leasehold.dev/role': role };
       const { world, time, a } = unled();
@@ -315,7 +315,7 @@ describe('an election', () => {
     },
   );
 
-  it('is left alone by what keeps its state in a Lease of the same name', async () => {
+  it('is not overwritten by a counter, latch, barrier or job of the same name', async () => {
     const { world, time, b, term } = await led();
     const { shared, schedules } = b.process;
     for (const use of [
@@ -330,7 +330,7 @@ describe('an election', () => {
     expect(leaseOf(world).spec).toMatchObject({ holderIdentity: 'a_1' });
   });
 
-  it('is won by a candidate that stood still only if the leader is dead', async () => {
+  it('is not taken from a live leader by a candidate that resumes after a long pause', async () => {
     const { world, time, b, term } = await contested(10_000);
     await world.standstill(b.process, 60_000);
     await time.advance(60_000);

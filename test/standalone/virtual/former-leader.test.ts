@@ -15,7 +15,7 @@ interface Term {
   readonly fence: bigint;
 }
 
-/** A process that leads whenever it can; its work takes `stopsAfter` to end. */
+/** Runs the election in a process and returns its terms. The work takes `stopsAfter` ms to stop. */
 function runs(world: World, process: VirtualProcess, identity: string, stopsAfter = 0): Term[] {
   const terms: Term[] = [];
   let working = 0;
@@ -43,7 +43,7 @@ async function leading(identity: string, stopsAfter?: number) {
 }
 
 describe('a former leader', () => {
-  it('leads again as soon as the API server is back, with a higher fence', async () => {
+  it('leads again as soon as the API server is back, with a higher fencing token', async () => {
     const { world, time, a, terms } = await leading('a');
     await world.outage(a, OUTAGE);
     const backAt = time.now;
@@ -53,7 +53,7 @@ describe('a former leader', () => {
     expect(time.now).toBeLessThan(backAt + 1_500);
   });
 
-  it('leads again by the last renewal that arrived, although no answer to it did', async () => {
+  it('leads again immediately even if the response to its last stored renewal was lost', async () => {
     const { world, time, a, terms } = await leading('a');
     const { renewTime } = leaseOf(world).spec ?? {};
     world.injectOnce(on('a', 'replace'), { kind: 'lose-answer', after: 5_000 });
@@ -63,7 +63,7 @@ describe('a former leader', () => {
     await time.runUntil(() => terms.length === 2, 1_500);
   });
 
-  it('does not begin anew before its work has ended', async () => {
+  it('does not start a new term before its previous work has ended', async () => {
     const { world, time, a, terms } = await leading('a', 8_000);
     const cutAt = time.now;
     await world.outage(a, OUTAGE);
@@ -72,7 +72,7 @@ describe('a former leader', () => {
     expect(time.now).toBeGreaterThan(cutAt + 16_000);
   });
 
-  it('that holds the term itself waits from its last renewal on, as the work may go on', async () => {
+  it('that used acquire() waits a lease duration from its last renewal, because its work may still run', async () => {
     const { world, time, a } = await led();
     await time.advance(30_000);
     const cutAt = time.now;
@@ -98,7 +98,7 @@ describe('a former leader', () => {
     const { world, time, a, terms } = await leading('same');
     a.host.cut = true;
     await time.advance(OUTAGE);
-    // As client-go does that finds its own name there.
+    // Renew the Lease as client-go does when it finds its own identity there.
     const lease = leaseOf(world);
     const renewTime = '2026-01-01T01:00:00.000000Z';
     world.store.replace({ ...lease, spec: { ...lease.spec, renewTime } }, { manager: 'elector' });
@@ -108,7 +108,7 @@ describe('a former leader', () => {
     expect(time.now).toBeGreaterThanOrEqual(renewedAt + LEASE_DURATION);
   });
 
-  it('does not take its Lease back from a successor when a restore of etcd brings it back', async () => {
+  it('does not take the Lease from its successor when an etcd restore brings its old term back', async () => {
     const { world, time, a, b, terms } = await leading('a');
     const own = leaseOf(world);
     a.host.cut = true;
@@ -130,7 +130,7 @@ describe('a former leader', () => {
       ({ store }) =>
         store.editByHand('controller', { annotations: { 'leasehold.dev/resign': 'a/0' } }),
     ],
-  ])('leaves the Lease to others if it %s while the API server was away', async (_, resign) => {
+  ])('lets other candidates go first if it %s during an API outage', async (_, resign) => {
     const { world, time } = new World();
     const leaders: string[] = [];
     const stand = (name: string): { process: VirtualProcess; election: Election } => {
@@ -158,8 +158,8 @@ describe('a former leader', () => {
   });
 });
 
-describe('a candidate with another lease duration than the leader', () => {
-  it('warns of that once a term', async () => {
+describe('a candidate that compares its lease duration with that of the leader', () => {
+  it('warns once per term if they differ', async () => {
     const { world, time, term } = await led();
     const b = candidate(world, 'b', { leaseDuration: '20s' });
     const next = b.lead();
@@ -173,7 +173,7 @@ describe('a candidate with another lease duration than the leader', () => {
     expect(b.process.eventsOf('duration-differs')).toHaveLength(1);
   });
 
-  it('does not warn of the same duration', async () => {
+  it('does not warn if they are equal', async () => {
     const { b } = await contested(60_000);
     expect(b.process.eventsOf('duration-differs')).toEqual([]);
   });

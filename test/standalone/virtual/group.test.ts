@@ -9,19 +9,19 @@ function join(process: VirtualProcess, metadata = {}): Promise<Membership> {
   return process.groups.group('workers').join({ metadata });
 }
 
-/** The processes of the members, as this one sees them by one read. */
+/** The process names of the members, as read by `process`. */
 async function seenBy(world: World, process: VirtualProcess): Promise<string[]> {
   const members = await world.time.settled(process.groups.group('workers').members());
   return members.map(({ session }) => session.split('-')[0] ?? '').sort();
 }
 
-/** All that an observer is told, as it comes. */
+/** Collects the group states that an observer receives. */
 function told(process: VirtualProcess): GroupState[] {
   return collected(process.groups.group('workers').observe(), (state) => state);
 }
 
 describe('a group', () => {
-  it('has the members that have joined and not left, with what they say of themselves', async () => {
+  it('lists the current members with their metadata', async () => {
     const { world, time, a, b, c } = new World();
     expect(await seenBy(world, c)).toEqual([]);
     const metadata = { address: 'a.example:80', note: 'with a space = "and" more ü', ready: true };
@@ -43,7 +43,7 @@ describe('a group', () => {
     expect(world.store.peek('workers')).toBeUndefined();
   });
 
-  it('tells an observer of the members, and of each who comes, goes and dies', async () => {
+  it('notifies an observer of the initial members and of each join, leave and death', async () => {
     const { world, time } = new World();
     const [a, b, o] = [world.process('a'), world.process('b'), world.process('o')];
     const states = told(o);
@@ -64,7 +64,7 @@ describe('a group', () => {
     expect(states.at(-1)?.members).toEqual([]);
   });
 
-  it('tells an observer that may not watch it any more, and again one that may', async () => {
+  it('fails an observer with FORBIDDEN while the watch is denied, and works again afterwards', async () => {
     const { world, time, a } = new World();
     await time.settled(join(a));
     const observed = a.groups.group('workers').observe();
@@ -74,7 +74,7 @@ describe('a group', () => {
     for (const watch of a.requests.watches) watch.cut();
     expect(await time.settled(refused)).toMatchObject({ code: 'FORBIDDEN' });
     stop();
-    // Its watch connects again.
+    // Wait for the watch to reconnect.
     await time.advance(10_000);
     const states = told(a);
     await time.settled(join(world.process('b')));
@@ -82,14 +82,14 @@ describe('a group', () => {
     expect(states.map(({ members }) => members.length)).toEqual([1, 2]);
   });
 
-  it('loses all of its members for an observer, too, when all have died', async () => {
+  it('is cleaned up by an observer when all members have died', async () => {
     const { world, time } = new World();
     const members = ['a', 'b', 'c'].map((name) => world.process(name));
     const o = world.process('o');
     const states = told(o);
     await time.settled(Promise.all(members.map((process) => join(process))));
     await time.advance(90_000);
-    // One look at the group, and one at the session of a member.
+    // One GET for the group, and one for the session of a member.
     const looks = (await world.sentWithin(60_000)).filter(({ process }) => process === 'o');
     expect(looks.map(({ verb }) => verb)).toEqual(['get', 'get']);
     for (const process of members) process.crash();
@@ -98,29 +98,29 @@ describe('a group', () => {
     expect(world.store.peek('workers')).toBeUndefined();
   });
 
-  it('costs a member two writes, and each of those who are there two watches of sessions', async () => {
+  it('costs each member one write to join, and two session watches', async () => {
     const { world, time } = new World();
     const processes = Array.from({ length: 12 }, (_, index) => world.process(`p${String(index)}`));
     const memberships: Membership[] = [];
     for (const process of processes) memberships.push(await time.settled(join(process)));
     const writes = world.requestsOn('workers').filter((request) => !/ (watch|get)$/.test(request));
     expect(writes).toHaveLength(12);
-    // Who joins looks at all of so few, in case they have died before.
+    // Wait for the initial alarm to end, during which a new member of a small group watches all sessions.
     await time.advance(4 * TTL);
     for (const process of processes) {
-      // The record and two sessions.
+      // One watch for the record and two for sessions.
       expect(process.requests.watches.size).toBe(3);
     }
     const before = world.requests.length;
     await time.advance(50_000);
-    // Heartbeats and a look a minute.
+    // An idle group causes only session renewals and one poll per minute.
     const idle = world.requestsOn('workers', before);
     expect(idle.filter((request) => !request.endsWith('get'))).toEqual([]);
     for (const membership of memberships) await time.settled(membership.leave());
     expect(world.store.peek('workers')).toBeUndefined();
   });
 
-  it('is joined by forty at once, with a few requests each', async () => {
+  it('lets 40 processes join concurrently with a few requests each', async () => {
     const { world, time } = new World();
     const processes = Array.from({ length: 40 }, (_, index) => world.process(`p${String(index)}`));
     const memberships = await time.settled(Promise.all(processes.map((one) => join(one))), 120_000);
@@ -131,7 +131,7 @@ describe('a group', () => {
     expect(world.store.peek('workers')).toBeUndefined();
   });
 
-  it('loses those who died together within three ttl, though each follows only two', async () => {
+  it('removes members that died together within three TTLs, although each member watches only two', async () => {
     const { world, time } = new World();
     const processes = Array.from({ length: 30 }, (_, index) => world.process(`p${String(index)}`));
     for (const process of processes) await time.settled(join(process));
@@ -141,7 +141,7 @@ describe('a group', () => {
     expect(await seenBy(world, processes[0] ?? world.process('o'))).toEqual(['p0']);
   });
 
-  it('tells a member that was paused past its ttl that it is none any more', async () => {
+  it('reports LOST to a member that was paused for longer than its TTL', async () => {
     const { world, time, a, b } = new World();
     const membership = await time.settled(join(a));
     await time.settled(join(b));
@@ -160,7 +160,7 @@ describe('a group', () => {
   });
 
   it.each(['create', 'replace'] as const)(
-    'has a member once although the answer to its %s was lost',
+    'lists a member only once if the response to its %s was lost',
     async (verb) => {
       const { world, time, a, b } = new World();
       if (verb === 'replace') await time.settled(join(b));
@@ -173,7 +173,7 @@ describe('a group', () => {
     },
   );
 
-  it('tells a member that stood still at any moment of its join', async () => {
+  it('reports the loss if a member is paused for a TTL at any point of its join', async () => {
     let lost = 0;
     for (let moment = 1; moment <= 25; moment += 1) {
       const { time, a } = new World();
@@ -187,7 +187,7 @@ describe('a group', () => {
     expect(lost).toBeGreaterThan(0);
   });
 
-  it('tells a member that was taken out by hand', async () => {
+  it('reports LOST to a member when the Lease is deleted by hand', async () => {
     const { world, time, a } = new World();
     const membership = await time.settled(join(a));
     await time.advance(2_000);
@@ -198,7 +198,7 @@ describe('a group', () => {
   });
 
   it.each(['alone', 'with another'])(
-    'loses what was brought back of one that has left, %s',
+    'removes a restored entry of a member that has left (%s)',
     async (company) => {
       const { world, time, a, b } = new World();
       await time.settled(join(a));
@@ -215,7 +215,7 @@ describe('a group', () => {
     },
   );
 
-  it('loses at once a member whose parent sees to what it leaves', async () => {
+  it('removes a crashed member immediately if it has a supervisor', async () => {
     const { world, time, a, b } = new SupervisedWorld();
     await time.settled(join(b));
     await time.settled(join(a, { address: 'a.example' }));
@@ -225,7 +225,7 @@ describe('a group', () => {
     expect(world.holders('workers')).toHaveLength(1);
   });
 
-  it('is left by whoever closes, and leaves nothing behind', async () => {
+  it('is left when the client closes, without leaking Leases, timers or watches', async () => {
     const { world, time, a, b } = new World();
     await time.settled(join(a));
     await time.settled(join(a));
@@ -242,7 +242,7 @@ describe('a group', () => {
     expect(await rejection(join(a))).toMatchObject({ code: 'CLOSED' });
   });
 
-  it('refuses metadata that is too long, or no flat object, before it sends anything', async () => {
+  it('rejects metadata that is too long or not a flat object, without a request', async () => {
     const { world, a } = new World();
     for (const metadata of [{ text: 'x'.repeat(300) }, { deep: {} }, { none: Number.NaN }, [1]]) {
       expect(await rejection(join(a, metadata))).toMatchObject({ code: 'INVALID_ARGUMENT' });
@@ -250,7 +250,7 @@ describe('a group', () => {
     expect(world.requests).toEqual([]);
   });
 
-  it('loses whom a restore of etcd has brought back, though their processes live', async () => {
+  it('removes former members that an etcd restore brought back, even if their processes are alive', async () => {
     const { world, time, a, b, c } = new World();
     await time.settled(join(a));
     const left = await time.settled(Promise.all([join(b), join(b), join(c)]));
@@ -265,7 +265,7 @@ describe('a group', () => {
     expect(await seenBy(world, a)).toEqual(['a']);
   });
 
-  it('is left by whoever gave up before the answer came, who is told so at once', async () => {
+  it('rejects an aborted join immediately, and leaves again if the join succeeds later', async () => {
     const { world, time, a } = new World();
     world.injectOnce(on('a', 'create', 'workers'), { kind: 'slow', there: 100, back: 3_000 });
     const giveUp = new AbortController();
@@ -281,7 +281,7 @@ describe('a group', () => {
     await time.settled(a.close());
   });
 
-  it('leaves no record behind although the answer to the last who left was lost', async () => {
+  it('deletes its record even if the responses to the last leaves were lost', async () => {
     const { world, time, a, b } = new World();
     const [first, second] = await time.settled(Promise.all([join(a), join(b)]));
     for (const name of ['a', 'b']) {
@@ -291,7 +291,7 @@ describe('a group', () => {
     expect(world.store.peek('workers')).toBeUndefined();
   });
 
-  it('is waited for by nobody who gives up', async () => {
+  it('lets a join be aborted while the API server is unreachable', async () => {
     const { world, time, a } = new World();
     const cut = world.injectEach(on('a'), { kind: 'unsent' });
     const giveUp = new AbortController();

@@ -4,18 +4,18 @@ import { FORBIDDEN, guardSays, on, rejection } from './world/helpers.ts';
 import { contended } from './world/locked.ts';
 import { World } from './world/world.ts';
 
-describe('where the guard of a namespace refuses', () => {
-  it('to take others out, a holder gives up its own entry alone, and whoever waits goes on', async () => {
+describe('when the guard denies writes to the entries of others', () => {
+  it('a holder removes only its own entry, and the waiter gets the lock', async () => {
     const { world, time, held, waiting } = await contended(1_000);
     world.injectEach(on('a', 'replace', 'x'), guardSays('settle'));
     await time.settled(held.release(), 10_000);
-    // Five, with the conflict of the first deletion.
+    // Five rejections in total, including the conflict of the initial DELETE.
     expect(world.requests.filter(on('a', 'replace', 'x'))).toHaveLength(4);
     const next = await time.settled(waiting, 5_000);
     expect(next.valid).toBe(true);
   });
 
-  it('to pass the entries of others, a reader waits behind one that it cannot read', async () => {
+  it('a reader queues instead of overtaking a queue entry that it cannot parse', async () => {
     const { world, time, store, a, b } = new World();
     const read = { mode: 'shared' } as const;
     await time.settled(a.locks.lock('x', read).acquire());
@@ -28,8 +28,8 @@ describe('where the guard of a namespace refuses', () => {
   });
 });
 
-describe('where a release is refused for want of a permission', () => {
-  it('to delete, the entry alone goes, and whoever wants the lock next is told', async () => {
+describe('when a release is forbidden', () => {
+  it('a holder that cannot delete the Lease removes its entry, and the next acquire fails with FORBIDDEN', async () => {
     const { world, time, a } = new World();
     world.injectEach(on('a', 'remove', 'x'), FORBIDDEN);
     await time.settled(
@@ -41,7 +41,7 @@ describe('where a release is refused for want of a permission', () => {
     expect(await time.settled(next, 5_000)).toMatchObject({ code: 'FORBIDDEN' });
   });
 
-  it('to change it at all, the entry counts for nobody any more', async () => {
+  it('a holder that cannot write the Lease abandons its entry, so that another process can acquire', async () => {
     const { world, time, a, b } = new World();
     const isRefused = ({ process, verb, name }: SentRequest): boolean =>
       process === 'a' && name === 'x' && verb !== 'create';

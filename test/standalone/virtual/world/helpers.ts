@@ -3,17 +3,17 @@ import type { Fault, SentRequest, Verb } from '../../sim/world/network.ts';
 import type { VirtualProcess } from '../../sim/world/process.ts';
 import type { World } from './world.ts';
 
-/** Of a session, by default. */
+/** The default session TTL. */
 export const TTL = 15_000;
 export const MINUTE = 60_000;
 
-/** The API server fails, and has done nothing. */
+/** A 500 response to a request that had no effect. */
 export const FAILS: Fault = { kind: 'fail', status: 500, done: false };
 
-/** As the API server answers who lacks a permission. */
+/** The API server's response to a missing permission. */
 export const FORBIDDEN = { kind: 'refuse', status: 403, reason: 'Forbidden' } as const;
 
-/** What may become of a write that is done once, or never. */
+/** Transient faults that a write can meet. With each, the write is applied at most once. */
 export const FAULTS: readonly Fault[] = [
   { kind: 'lose-answer', after: 30 },
   { kind: 'lose-request', after: 30 },
@@ -32,7 +32,7 @@ export function sleep(world: World, delay: number): Promise<void> {
   return new Promise((resolve) => world.time.schedule(delay, resolve));
 }
 
-/** Matches the requests of one process: all, those with one verb, or those on one Lease, too. */
+/** Matches the requests of one process, optionally only those with a given verb and Lease name. */
 export function on(process: string, verb?: Verb, name?: string) {
   return (request: SentRequest): boolean =>
     request.process === process &&
@@ -40,19 +40,19 @@ export function on(process: string, verb?: Verb, name?: string) {
     (name === undefined || request.name === name);
 }
 
-/** What the guard of a namespace answers by one of its rules. */
+/** The response of the guard when the given rule denies a request. */
 export function guardSays(rule: string): Fault {
   const message = `denied request: leasehold-guard/${rule}: held by another`;
   return { ...FORBIDDEN, message };
 }
 
-/** The Lease, or what was found in it; fails when there is none. */
+/** Returns the value, or throws if it is undefined. */
 export function must<T>(one: T | undefined): T {
   if (one === undefined) throw new Error('there is none');
   return one;
 }
 
-/** The names of the Leases of sessions. */
+/** The names of all session Leases. */
 export function sessionsIn({ store }: World): string[] {
   return store.withRole('session');
 }
@@ -63,14 +63,14 @@ export function sessionOf(world: World, process: string): Lease {
   return must(name === undefined ? undefined : world.store.peek(name));
 }
 
-/** As the garbage collector does when the Pod is deleted by force. */
+/** Deletes the sessions of a process, as the garbage collector does when its Pod is force-deleted. */
 export function deleteSessions(world: World, { name }: VirtualProcess): void {
   for (const session of sessionsIn(world)) {
     if (session.startsWith(`${name}-`)) world.store.removeByHand(session);
   }
 }
 
-/** What `read` makes of each value, as the values come. */
+/** Returns an array that is filled with `read(value)` for each value as it arrives. */
 export function collected<T, R>(values: AsyncIterable<T>, read: (value: T) => R): R[] {
   const seen: R[] = [];
   void (async () => {
@@ -87,7 +87,7 @@ export function endOf(promise: Promise<unknown>): Promise<string> {
   );
 }
 
-/** The error with which the promise was rejected; fails when it was not. */
+/** Returns the error with which the promise rejects. Throws if the promise resolves. */
 export async function rejection(promise: Promise<unknown>): Promise<unknown> {
   try {
     await promise;

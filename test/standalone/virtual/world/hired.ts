@@ -1,7 +1,7 @@
 import type { OnceOptions } from '../../../../src/primitives/schedule/options.ts';
 import { World } from './world.ts';
 
-/** Process `a` has had the job for so many milliseconds, and nobody else. */
+/** Sets up a world in which only process `a` has run the job, for `duration` milliseconds. */
 export async function hired(duration: number, options?: OnceOptions) {
   const { world, time, crew } = new World();
   const a = crew.hire('a', options);

@@ -8,13 +8,13 @@ import { World } from './world.ts';
 
 export const SERVICE = 'orders';
 export const LOCK = 'order-17';
-/** What the owner of the lock's partition tells the next one. */
+/** The name of the Lease in which the owner of the lock's partition stores state for its successor. */
 export const PARTITION = `${SERVICE}.server.partition-${String(partitionOf(LOCK))}`;
-/** A server that ends hands the lock's partition over after this time. */
+/** A server that shuts down hands over the lock's partition after this delay. */
 export const TURN_MS = partitionOf(LOCK) * STAGGER_MS;
 const TOLD = 'leasehold.dev/partition';
 
-/** A lock server, until it is told to hand over. */
+/** A lock server that runs until `handOver` is called. */
 export interface Server {
   readonly process: VirtualProcess;
   handOver(): void;
@@ -33,19 +33,19 @@ export class ServerWorld extends World {
     return { process, handOver: () => stop.abort() };
   }
 
-  /** The same, when it has run for so many milliseconds. */
+  /** Starts a server and lets it run for `duration` milliseconds. */
   async serveFor(name: string, duration: number): Promise<Server> {
     const server = this.serve(name);
     await this.time.advance(duration);
     return server;
   }
 
-  /** One whose session outlasts all that servers promise. */
+  /** Creates a client whose session TTL is longer than any validity period that the servers grant. */
   client(name: string, options: ProcessOptions = {}): VirtualProcess {
     return this.process(name, { ttl: 60, ...options });
   }
 
-  /** It reaches API servers and no lock server any more. */
+  /** Disconnects a process from all lock servers. It can still reach the API servers. */
   cutOff({ host }: VirtualProcess): void {
     this.connections.cutOff.add(host);
   }
@@ -54,20 +54,20 @@ export class ServerWorld extends World {
     for (const connection of this.connections.openOf(host)) connection.break();
   }
 
-  /** Somebody who knows that the process is dead says so, or who only believes it. */
+  /** Revokes the sessions of a process, whether or not it is really dead. */
   blank({ name }: VirtualProcess): void {
     for (const lease of this.store.names().filter((one) => one.startsWith(`${name}-`))) {
       this.store.editByHand(lease, {}, { holderIdentity: '' });
     }
   }
 
-  /** The process is dead, and its supervisor says so. */
+  /** Crashes a server and revokes its sessions, as its supervisor would. */
   crash({ process }: Server): void {
     process.crash();
     this.blank(process);
   }
 
-  /** What the owner of the lock's partition tells the next one. Setting it is an edit by hand. */
+  /** The state that the owner of the lock's partition stores for its successor. Setting it simulates a manual edit. */
   get told(): string {
     return must(this.store.peek(PARTITION)).metadata.annotations?.[TOLD] ?? '';
   }
@@ -76,19 +76,19 @@ export class ServerWorld extends World {
     this.store.editByHand(PARTITION, { annotations: { [TOLD]: text } });
   }
 
-  /** As it is while a server owns the partition that does not name its clients. */
+  /** Removes the client list from the partition state, as if the owner did not store one. */
   removeList(): void {
     this.told = this.told.replace(/ clients=\S*/, '');
   }
 
-  /** Fails if the next one is granted the lock while the first one relies on it, or never. */
+  /** Waits for the next grant. Fails if it comes while the previous hold is still valid, or never comes. */
   async untilNext(held: Held, next: Promise<Held>): Promise<void> {
     const isBoth = next.then(() => held.valid);
     expect(await this.time.settled(isBoth, 60_000)).toBe(false);
   }
 }
 
-/** A server, and clients as those of {@link ServerWorld.client}. */
+/** A world with one running server. Its clients have the long TTL of {@link ServerWorld.client}. */
 class ServedWorld extends ServerWorld {
   readonly first: Server;
 
@@ -106,13 +106,13 @@ export function served(options: ProcessOptions = {}): ServedWorld {
   return new ServedWorld(options);
 }
 
-/** The same, and the first client holds the lock. */
+/** Sets up a server, with client `a` holding the lock. */
 export async function occupied(options: ProcessOptions = {}) {
   const world = served(options);
   return Object.assign(world, { held: await world.time.settled(acquire(world.a)) });
 }
 
-/** The same, and the second client has waited for the lock for so many milliseconds. */
+/** Sets up a server, with client `a` holding the lock and client `b` having waited for `waitedFor` milliseconds. */
 export async function awaited(waitedFor: number, options: ProcessOptions = {}) {
   const world = await occupied(options);
   const next = acquire(world.b);

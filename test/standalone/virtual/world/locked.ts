@@ -2,17 +2,17 @@ import type { AcquireOptions } from '../../../../src/primitives/lock/lock.ts';
 import type { HoldSpec } from '../../../../src/primitives/lock/context.ts';
 import { World } from './world.ts';
 
-/** How the holder acquires, and in which world if not in a new one. */
+/** The options with which the holder acquires the lock, and optionally an existing world to use. */
 type Given<In> = AcquireOptions & { readonly ask?: HoldSpec; readonly world?: In };
 
-/** Process `a` holds lock `x`. */
+/** Sets up a world in which process `a` holds lock `x`. */
 export async function locked<In extends World>(given: Given<In> = {}) {
   const { world = new World() as In, ask, ...options } = given;
   const held = await world.time.settled(world.a.acquire('x', options, ask));
   return Object.assign(world, { held });
 }
 
-/** The same, and process `b` has waited for the lock for so many milliseconds. */
+/** Like {@link locked}, and process `b` has waited for the lock for `waitedFor` milliseconds. */
 export async function contended<In extends World>(waitedFor: number, given?: Given<In>) {
   const world = await locked(given);
   const waiting = world.b.acquire('x');

@@ -5,7 +5,7 @@ import { Notebook } from '../../sim/life/supervisor.ts';
 import { SimulatedRequests } from '../../sim/world/requests.ts';
 import { World } from './world.ts';
 
-/** A world in which the parent of `a` sees to what it leaves behind. */
+/** A world in which process `a` has a supervisor that cleans up after its death. */
 export class SupervisedWorld extends World {
   readonly notebook = new Notebook();
   readonly giveUp = new AbortController();
@@ -21,7 +21,7 @@ export class SupervisedWorld extends World {
     this.process('a', { announcer: this.notebook });
   }
 
-  /** `a` dies, and what it has announced is reclaimed. */
+  /** Crashes `a`, and lets the supervisor release the locks that it has announced. */
   async die(): Promise<Reclaimed[]> {
     this.a.crash();
     const workshop = { api: this.#api, clock: this.#host };
@@ -29,7 +29,7 @@ export class SupervisedWorld extends World {
     return Promise.all(this.notebook.read().map((one) => reclaim(workshop, one, signal)));
   }
 
-  /** `a` dies, and the terms that it has announced are given up. */
+  /** Crashes `a`, and lets the supervisor release the election terms that it has announced. */
   async dieLeading(): Promise<boolean[]> {
     this.a.crash();
     const workshop = { api: this.#api, clock: this.#host };

@@ -6,7 +6,7 @@ import type { Host } from '../../../../src/testing/virtual/host.ts';
 import { must, sessionOf } from './helpers.ts';
 import type { World } from './world.ts';
 
-/** What somebody on call works with, who has a machine of their own: the process `op`. */
+/** The dependencies of admin commands, which run in a separate process named `op`. */
 interface Tools {
   readonly workshop: Workshop;
   readonly list: ListLeases;
@@ -21,12 +21,12 @@ export function tools(world: World): Tools {
   return { workshop, list, host };
 }
 
-/** The Lease as it is stored; fails when there is none. */
+/** Returns a copy of the stored Lease. Throws if it does not exist. */
 export function peek(world: World, name: string): Lease {
   return structuredClone(must(world.store.peek(name)));
 }
 
-/** The session of a process as a command shows it. */
+/** Reads the session of a process as an admin command does. Throws if it is not present. */
 export async function present(
   world: World,
   workshop: Workshop,

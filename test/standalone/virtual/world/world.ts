@@ -6,7 +6,7 @@ import { World as SimulatedWorld } from '../../sim/world/world.ts';
 import { Crew } from './crew.ts';
 
 /**
- * The simulated world, in a test that says itself what goes wrong. A test names what it needs of it, which is made then:
+ * The simulated cluster for tests that inject their own faults. Processes are created on first access, as in
  * `const { time, a, b } = new World()`.
  */
 export class World extends SimulatedWorld {
@@ -36,7 +36,7 @@ export class World extends SimulatedWorld {
     return this.processes.find((process) => process.name === name) ?? this.process(name);
   }
 
-  /** If nothing has gone wrong with any request, the test has tested nothing, and fails. */
+  /** Injects faults. The test fails if no request meets one, because it would then have tested nothing. */
   override inject(choose: (request: SentRequest) => Fault | undefined): () => void {
     let befell = false;
     onTestFinished(() => {
@@ -49,33 +49,33 @@ export class World extends SimulatedWorld {
     });
   }
 
-  /** The same goes wrong with each request that matches, until the returned function is called. */
+  /** Injects the fault into every matching request, until the returned function is called. */
   injectEach(matches: (request: SentRequest) => boolean, fault: Fault): () => void {
     return this.inject((request) => (matches(request) ? fault : undefined));
   }
 
-  /** No packet reaches or leaves the process for so many milliseconds. */
+  /** Drops all packets to and from the process for `duration` milliseconds. */
   async outage({ host }: VirtualProcess, duration: number): Promise<void> {
     host.cut = true;
     await this.time.advance(duration);
     host.cut = false;
   }
 
-  /** The process stands still for so many milliseconds. */
+  /** Pauses the process for `duration` milliseconds. */
   async standstill({ host }: VirtualProcess, duration: number): Promise<void> {
     host.pause();
     await this.time.advance(duration);
     host.resume();
   }
 
-  /** The requests that are sent in the next so many milliseconds. */
+  /** Advances time by `duration` milliseconds, and returns the requests sent meanwhile. */
   async sentWithin(duration: number): Promise<SentRequest[]> {
     const before = this.requests.length;
     await this.time.advance(duration);
     return this.requests.slice(before);
   }
 
-  /** What the promise resolves with, and after how many milliseconds. */
+  /** Returns the value of the promise, and how many virtual milliseconds it took to resolve. */
   async timed<T>(promise: Promise<T>, limit?: number): Promise<{ value: T; took: number }> {
     const from = this.time.now;
     const value = await this.time.settled(promise, limit);
@@ -88,7 +88,7 @@ export class World extends SimulatedWorld {
     await this.time.settled(held.release());
   }
 
-  /** Closes the processes. Fails if a Lease is left, or one of their timers. */
+  /** Closes the processes. Fails if any Lease, or any timer of these processes, is left. */
   async closeAll(...processes: readonly VirtualProcess[]): Promise<void> {
     await this.time.settled(Promise.all(processes.map((process) => process.close())));
     expect(this.store.names()).toEqual([]);
