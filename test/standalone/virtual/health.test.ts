@@ -6,8 +6,8 @@ import { LEASE_DURATION, RENEW_DEADLINE, RETRY_PERIOD } from './world/times.ts';
 import { World } from './world/world.ts';
 import { firstAbort } from '../../../src/util/abort.ts';
 
-describe('a candidate that is not healthy', () => {
-  it('does not campaign, and does when it is', async () => {
+describe('a candidate with a health check', () => {
+  it('does not campaign until it is healthy', async () => {
     let healthy = false;
     const { world, time, process, election, lead } = alone({ health: () => healthy });
     const waiting = lead();
@@ -29,7 +29,7 @@ describe('a candidate that is not healthy', () => {
     ],
     ['never answers', () => new Promise<boolean>(() => undefined), 'longer than 500 ms'],
     ['answers with what is no yes', () => 'yes' as unknown as boolean, 'says so'],
-  ])('as its check %s', async (_, health, detail) => {
+  ])('counts as unhealthy if the check %s', async (_, health, detail) => {
     const { world, time, process, lead } = alone({ health, healthTimeout: 500 });
     void lead();
     await time.advance(60_000);
@@ -39,7 +39,7 @@ describe('a candidate that is not healthy', () => {
     expect(more).toEqual([]);
   });
 
-  it('resigns when its work has ended, and leads again when it is healthy and nobody leads', async () => {
+  it('resigns after its work has stopped when it becomes unhealthy, and leads again once healthy', async () => {
     let healthy = true;
     const { world, time, a, b } = unled({ health: () => Promise.resolve(healthy) });
     const terms: string[] = [];
@@ -68,7 +68,7 @@ describe('a candidate that is not healthy', () => {
     expect(terms).toEqual(['a_1', 'a_1']);
   });
 
-  it('has lost its term if its work does not end, and is followed after the lease duration', async () => {
+  it('loses its term if it is unhealthy and its work does not stop, and is replaced after the lease duration', async () => {
     let healthy = true;
     const { world, time, a, b } = unled({ health: () => healthy });
     let term: Leadership | undefined;
@@ -86,7 +86,7 @@ describe('a candidate that is not healthy', () => {
     expect(leaseOf(world).spec?.holderIdentity).toBe('b_1');
   });
 
-  it('whose check hangs is not asked again before it has answered', async () => {
+  it('does not call the check again while a call is pending', async () => {
     let asked = 0;
     let answer: (healthy: boolean) => void = () => undefined;
     const health = (): Promise<boolean> => {
@@ -102,7 +102,7 @@ describe('a candidate that is not healthy', () => {
     await time.settled(waiting, RETRY_PERIOD + 100);
   });
 
-  it('is none for standing again while its check goes on', async () => {
+  it('is not reported as unhealthy if it campaigns again while a check is pending', async () => {
     const { world, time } = new World();
     const health = (): Promise<boolean> => sleep(world, 500).then(() => true);
     const { process, election, lead } = candidate(world, 'a', { health });
@@ -115,7 +115,7 @@ describe('a candidate that is not healthy', () => {
     expect(process.eventsOf('unhealthy')).toEqual([]);
   });
 
-  it('asks nothing any more when it is closed', async () => {
+  it('stops calling the check after close', async () => {
     let asked = 0;
     const health = (): boolean => {
       asked += 1;
@@ -131,8 +131,8 @@ describe('a candidate that is not healthy', () => {
   });
 });
 
-describe('a candidate that is to stand for some time first', () => {
-  it('leaves a free Lease alone until then, also after it was sick', async () => {
+describe('a candidate with standFor', () => {
+  it('does not take a free Lease until it has been continuously healthy for that long', async () => {
     let healthy = true;
     const { world, time, election, lead } = alone({ standFor: '5s', health: () => healthy });
     const waiting = lead();
@@ -155,7 +155,7 @@ describe('a candidate that is to stand for some time first', () => {
     expect(election.leadership).toBeDefined();
   });
 
-  it('learns of a leader that dies meanwhile as others do', async () => {
+  it('already counts the lease duration of a dead leader while it waits', async () => {
     const { world, time } = new World();
     const first = candidate(world, 'first');
     await time.settled(first.lead());

@@ -20,7 +20,7 @@ const PAUSED = 'schedule.leasehold.dev/paused';
 const jobOf = ({ schedules }: VirtualProcess, options = EVERY_MINUTE) =>
   schedules.job('report', options);
 
-describe('a job that is paused', () => {
+describe('a paused job', () => {
   it('skips its ticks in all processes until it is resumed', async () => {
     const { time, crew } = new World();
     const [a, b] = [crew.hire('a'), crew.hire('b')];
@@ -35,7 +35,7 @@ describe('a job that is paused', () => {
     expect(await crew.ticksAfter(MINUTE)).toEqual(['00:17:00', '00:22:00']);
   });
 
-  it('does not catch up the ticks that it has skipped, in no process', async () => {
+  it('does not catch up skipped ticks after it is resumed, even with catchUp last', async () => {
     const last: OnceOptions = { ...HOURLY, catchUp: 'last' };
     const { time, crew, a } = await hired(45 * MINUTE, last);
     expect(crew.ticks).toEqual(['01:00:00']);
@@ -47,7 +47,7 @@ describe('a job that is paused', () => {
     expect(await crew.ticksAfter(30 * MINUTE)).toEqual(['01:00:00', '03:00:00']);
   });
 
-  it('lets its run go on, but does not try it again', async () => {
+  it('finishes its current run, but does not retry it', async () => {
     const { world, time, crew } = new World();
     crew.work = async () => {
       await sleep(world, 5_000);
@@ -61,7 +61,7 @@ describe('a job that is paused', () => {
     expect(crew.annotation('last')).toMatchObject({ outcome: 'failed' });
   });
 
-  it('can be paused before its first process is up, and by any value of the annotation', async () => {
+  it('stays paused if it was paused before any process started, with any annotation value', async () => {
     const { world, time, crew } = new World();
     await time.settled(jobOf(world.process('early')).pause());
     crew.hire('a');
@@ -75,7 +75,7 @@ describe('a job that is paused', () => {
   });
 
   it.each(['lose-answer', 'lose-request'] as const)(
-    'begins no run that was being begun meanwhile: %s',
+    'starts a run that races with the pause only if its write was stored first: %s',
     async (kind) => {
       const { world, time, crew } = new World();
       crew.hire('a');
@@ -87,14 +87,14 @@ describe('a job that is paused', () => {
       });
       await time.advance(MINUTE);
       expect(paused).toEqual(['changed']);
-      // The write was done before the pause, or never will be.
+      // The write that starts the run was either stored before the pause, or never will be.
       expect(crew.ticks).toEqual(kind === 'lose-answer' ? ['00:17:00'] : []);
     },
   );
 });
 
-describe('a job that is triggered', () => {
-  it('is run once, at once, by one process, and then as scheduled', async () => {
+describe('a manually triggered job', () => {
+  it('runs immediately in exactly one process, and then follows its schedule', async () => {
     const { time, crew } = new World();
     const crowd = ['a', 'b', 'c', 'd'].map((name) => crew.hire(name, HOURLY));
     await time.advance(5 * MINUTE);
@@ -104,7 +104,7 @@ describe('a job that is triggered', () => {
     expect(crew.annotation('request')).toBeUndefined();
   });
 
-  it('is run also while it is paused', async () => {
+  it('runs even while it is paused', async () => {
     const { time, crew } = new World();
     const a = crew.hire('a');
     await time.settled(jobOf(a).pause());
@@ -112,7 +112,7 @@ describe('a job that is triggered', () => {
     expect(await crew.ticksAfter(5 * MINUTE)).toHaveLength(1);
   });
 
-  it('does not take the place of a tick that is due at that moment', async () => {
+  it('does not replace a scheduled tick that is due at the same time', async () => {
     for (const before of [50, 5, 0, -5, -50]) {
       const { time, crew } = new World();
       const [a] = [crew.hire('a'), crew.hire('b')];
@@ -125,7 +125,7 @@ describe('a job that is triggered', () => {
     }
   });
 
-  it('waits until its present run has ended', async () => {
+  it('waits until the current run has ended', async () => {
     const { world, time, crew } = new World();
     let running = 0;
     crew.work = async () => {
@@ -143,7 +143,7 @@ describe('a job that is triggered', () => {
     expect(crew.done).toHaveLength(2);
   });
 
-  it('is tried again if that run fails', async () => {
+  it('is retried if the run fails', async () => {
     const { time, crew } = new World();
     const again: OnceOptions = { ...HOURLY, retries: 1 };
     crew.work = () => {
@@ -161,7 +161,7 @@ describe('a job that is triggered', () => {
     expect(crew.done).toHaveLength(4);
   });
 
-  it('is run once although the answer to its begin is lost, or it is given up', async () => {
+  it('runs exactly once if a process closes while its start write has an unknown outcome', async () => {
     for (const kind of ['lose-answer', 'lose-request'] as const) {
       const { world, time, crew, a } = await hired(1_000, HOURLY);
       const op = tools(world);
@@ -169,7 +169,7 @@ describe('a job that is triggered', () => {
       const { now } = must(await time.settled(findJob(op.workshop, 'report')));
       await time.settled(requestRun(op.workshop, 'report', { id: 'x', at: now() }));
       await time.advance(500);
-      // It gives up in doubt, and takes its run back: the request is there again for others.
+      // Process a closes before it knows the outcome and rolls its run back, which restores the request for others.
       const closing = a.close();
       await time.advance(1_000);
       crew.hire('b', HOURLY);
@@ -180,7 +180,7 @@ describe('a job that is triggered', () => {
   });
 });
 
-describe('somebody who triggers a job', () => {
+describe('the caller that triggers a job', () => {
   const ask = async (crew: Crew): Promise<RequestOutcome> => {
     const { world } = crew;
     const { workshop } = tools(world);
@@ -195,7 +195,7 @@ describe('somebody who triggers a job', () => {
     expect(await ask(crew)).toMatchObject({ kind: 'began', run: { process: 'a' } });
   });
 
-  it('learns that none does, and then none will', async () => {
+  it('learns that no process started the run, and the request is withdrawn', async () => {
     const { time, crew, a } = await hired(1_000, HOURLY);
     await time.settled(a.close());
     expect(await ask(crew)).toEqual({ kind: 'not-begun' });
@@ -205,7 +205,7 @@ describe('somebody who triggers a job', () => {
     expect(crew.done).toEqual([]);
   });
 
-  it('shares the run with others who ask at the same time', async () => {
+  it('shares one run with concurrent callers', async () => {
     const { world, time, crew, a } = await hired(1_000, HOURLY);
     a.host.pause();
     const { workshop } = tools(world);
@@ -218,7 +218,7 @@ describe('somebody who triggers a job', () => {
     expect(crew.done).toHaveLength(1);
   });
 
-  it('gives up with the client, or by a signal', async () => {
+  it('gets ABORTED when its signal aborts, and CLOSED when the client closes', async () => {
     const { time, crew } = new World();
     const a = crew.hire('a', HOURLY);
     a.host.cut = true;

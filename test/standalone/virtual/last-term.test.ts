@@ -18,7 +18,7 @@ const ENDINGS: Record<string, (world: World, leader: Candidate, health: { ok: bo
   };
 
 it.each(Object.entries(ENDINGS))(
-  'the Lease tells the next leader that the last one %s',
+  'the Lease records that the previous term ended with reason %s',
   async (reason, end) => {
     const { world, time } = new World();
     const health = { ok: true };

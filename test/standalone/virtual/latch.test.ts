@@ -8,7 +8,7 @@ const NAME = 'imported';
 const imported = (process: VirtualProcess, count = 3): Latch =>
   process.shared.latch(NAME, { count });
 
-/** Whether the promise is settled by now. */
+/** Returns a function that reports whether the promise has settled. */
 function followed(promise: Promise<unknown>): () => boolean {
   let isOver = false;
   const finish = (): void => void (isOver = true);
@@ -17,7 +17,7 @@ function followed(promise: Promise<unknown>): () => boolean {
 }
 
 describe('a latch', () => {
-  it('opens when it was counted down to zero, for all who wait, and stays open', async () => {
+  it('opens for all waiters when its count reaches zero, and stays open', async () => {
     const { world, time, a, b, c } = new World();
     const waiting = Promise.all([imported(a).wait(), imported(b).wait()]);
     const isOpen = followed(waiting);
@@ -36,7 +36,7 @@ describe('a latch', () => {
     expect(world.store.names()).toEqual([NAME]);
   });
 
-  it('costs a GET and a watch to wait, which those of a process share, and a GET when it is open', async () => {
+  it('costs a waiter one GET and a watch shared within the process, and only a GET once open', async () => {
     const { world, time, a, b } = new World();
     const waiting = Promise.all([imported(a).wait(), imported(a).wait()]);
     await time.advance(1_000);
@@ -44,7 +44,7 @@ describe('a latch', () => {
     const from = world.requests.length;
     expect(await time.settled(imported(b).countDown(3))).toBe(0);
     await time.settled(waiting);
-    // There was none when they began to wait.
+    // The Lease did not exist when the waits started, so each waiter confirms the open latch with a GET.
     expect(world.requestsOn(NAME, from)).toEqual([
       'b get',
       'b create',
@@ -60,14 +60,14 @@ describe('a latch', () => {
     expect(a.host.timers).toBe(0);
   });
 
-  it('counts all that is counted down in one breath with one write', async () => {
+  it('batches concurrent countDown calls into one write', async () => {
     const { world, time, a } = new World();
     const left = Promise.all([1, 2, 3, 4].map(() => imported(a).countDown()));
     expect(await time.settled(left)).toEqual([2, 1, 0, 0]);
     expect(world.requestsOn(NAME)).toEqual(['a get', 'a create', 'a replace']);
   });
 
-  it('is counted down once although the answer was lost', async () => {
+  it('is counted down exactly once if the response is lost', async () => {
     for (const lands of [20, 100, 2_000]) {
       const { world, time, a, b } = new World();
       await time.settled(imported(a).countDown());
@@ -81,7 +81,7 @@ describe('a latch', () => {
     }
   });
 
-  it('is reset, and opens again', async () => {
+  it('can be reset and opened again', async () => {
     const { world, time, a, b } = new World();
     await time.settled(imported(a).countDown(3));
     await time.settled(imported(b).reset());
@@ -89,7 +89,7 @@ describe('a latch', () => {
     const waiting = imported(a).wait();
     const isOpen = followed(waiting);
     await time.settled(imported(b).countDown(2));
-    // Not open yet: who waits goes on, and waits for the new count.
+    // Reset before the latch opens: the waiter keeps waiting for the new count.
     await time.settled(imported(b).reset());
     await time.settled(imported(b).countDown(2));
     await time.advance(1_000);
@@ -99,17 +99,17 @@ describe('a latch', () => {
     const from = world.requests.length;
     await time.settled(imported(world.process('c'), 3).reset());
     await time.settled(imported(world.process('d'), 3).reset());
-    // There is nothing to reset for the second one.
+    // The second reset changes nothing, so it sends no write.
     expect(world.requestsOn(NAME, from)).toEqual(['c get', 'c replace', 'd get']);
   });
 
-  it('lets go whoever waited when it was open, however soon it was reset', async () => {
+  it('releases its waiters even if it is reset immediately after opening', async () => {
     const { time, a, b } = new World();
     for (const isThere of [false, true]) {
       if (isThere) await time.settled(imported(b).countDown());
       const waiting = imported(a).wait();
       await time.advance(100);
-      // Sees nothing of what follows but its end.
+      // Pause the waiter, so that it sees only the final state.
       a.host.pause();
       await time.settled(imported(b).countDown(3));
       await time.settled(imported(b).reset());
@@ -120,7 +120,7 @@ describe('a latch', () => {
     }
   });
 
-  it('that is deleted while somebody waits begins anew', async () => {
+  it('restarts from the full count if it is deleted during a wait', async () => {
     const { world, time, a, b } = new World();
     await time.settled(imported(b).countDown(3));
     await time.settled(imported(b).reset());
@@ -136,7 +136,7 @@ describe('a latch', () => {
     await time.settled(waiting, 50);
   });
 
-  it('that was deleted is not taken for the one after it, by a server whose cache is behind', async () => {
+  it('is not opened by a deleted predecessor that a stale API server cache still shows', async () => {
     const { world, time, a, b } = new World();
     await time.settled(imported(b).countDown(3));
     world.store.removeByHand(NAME);
@@ -151,7 +151,7 @@ describe('a latch', () => {
     await time.settled(waiting, 1_000);
   });
 
-  it('is of one count for all, which a reset changes', async () => {
+  it('rejects a different count until a reset changes the count', async () => {
     const { time, a, b } = new World();
     await time.settled(imported(a).countDown());
     const disagrees = { code: 'STATE_DISAGREES' };
@@ -170,7 +170,7 @@ describe('a latch', () => {
     expect(await time.settled(rejection(imported(a).countDown()))).toMatchObject(disagrees);
   });
 
-  it('is waited for until a time-out, an abort or the end of the client, and leaves nothing behind', async () => {
+  it('ends a wait on timeout, abort or close, without leaking timers or watches', async () => {
     const { world, time, a } = new World();
     const aborting = new AbortController();
     const timedOut = rejection(imported(a).wait({ timeout: '2s' }));
@@ -188,7 +188,7 @@ describe('a latch', () => {
     expect(world.store.names()).toEqual([]);
   });
 
-  it('is waited for while the API server is away', async () => {
+  it('keeps a wait pending through an API outage', async () => {
     const { time, a, b } = new World();
     a.host.cut = true;
     const waiting = imported(a).wait();
@@ -198,7 +198,7 @@ describe('a latch', () => {
     await time.settled(waiting, 30_000);
   });
 
-  it('is waited for again once that is permitted', async () => {
+  it('fails a wait with FORBIDDEN while the watch is denied, and works again afterwards', async () => {
     const { world, time, a } = new World();
     let mayWatch = false;
     world.injectEach(({ verb }) => verb === 'watch' && !mayWatch, FORBIDDEN);
@@ -210,7 +210,7 @@ describe('a latch', () => {
     await time.settled(waiting);
   });
 
-  it('refuses what is no count before it sends anything', async () => {
+  it('rejects an invalid count without sending a request', async () => {
     const { world, a } = new World();
     for (const count of [0, -1, 0.5, 2e9, Number.NaN]) {
       expect(() => imported(a, count)).toThrow(/counted down from 1/);

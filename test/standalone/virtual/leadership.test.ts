@@ -5,8 +5,8 @@ import type { VirtualProcess } from '../sim/world/process.ts';
 import { firstAbort } from '../../../src/util/abort.ts';
 import { LEASE_DURATION } from './world/times.ts';
 
-describe('run', () => {
-  it('stands again after a loss, and resigns when the signal aborts', async () => {
+describe('Election.run', () => {
+  it('campaigns again after losing a term, and resigns when the signal aborts', async () => {
     const { world, time, a } = unled();
     const stop = new AbortController();
     const terms: bigint[] = [];
@@ -27,7 +27,7 @@ describe('run', () => {
   });
 
   it.each(['returns', 'throws'])(
-    'stands again when its work %s after a stall in which the term has run out',
+    'campaigns again if its work %s after the term expired during a stall',
     async (end) => {
       const { time, process, election } = alone();
       let terms = 0;
@@ -42,7 +42,7 @@ describe('run', () => {
     },
   );
 
-  it('passes on what the work throws, after the Lease was given up', async () => {
+  it('releases the Lease and rethrows an error of the work', async () => {
     const { world, time, a } = unled();
     const running = rejection(
       a.election.run(async () => {
@@ -55,8 +55,8 @@ describe('run', () => {
   });
 });
 
-describe('observe', () => {
-  it('yields each leader, and undefined when nobody leads', async () => {
+describe('Election.observe', () => {
+  it('yields each leader, and undefined when there is none', async () => {
     const { world, time, a, b, term } = await led();
     const seen = observed(world.process('o'));
     await time.advance(100);
@@ -75,7 +75,7 @@ describe('observe', () => {
     expect(seen).toEqual(['a_1', undefined, 'b_1', undefined, 'a_1']);
   });
 
-  it('does not take a watch that went silent for a leader that died', async () => {
+  it('does not mistake a stalled watch for a dead leader', async () => {
     const { world, time, term } = await led();
     const observer = world.process('o');
     const seen = observed(observer);

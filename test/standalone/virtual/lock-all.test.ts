@@ -9,8 +9,8 @@ function locksIn({ store }: World): string[] {
   return store.withRole('lock').sort();
 }
 
-describe('several locks', () => {
-  it('are held together, for two writes each, in the order of their Leases', async () => {
+describe('lockAll', () => {
+  it('acquires the locks in the order of their Lease names, with two writes per lock', async () => {
     const { world, time, a } = new World();
     const held = await time.settled(a.locks.lockAll(['z', 'b', 'Y']).acquire());
     expect(held.valid).toBe(true);
@@ -29,7 +29,7 @@ describe('several locks', () => {
     expect(writes()[3]).toBe('remove z');
   });
 
-  it('give each the fence that it has by itself', async () => {
+  it('gives each lock a fencing token that is ordered with those of single acquisitions', async () => {
     const { time, a, b } = new World();
     const before = await time.settled(b.lock('x').acquire());
     await time.settled(before.release());
@@ -41,7 +41,7 @@ describe('several locks', () => {
     expect(after.fence).toBeGreaterThan(both.fences.x);
   });
 
-  it('count a name once that is given twice, and refuse an empty list', async () => {
+  it('ignores duplicate names, and rejects an empty list', async () => {
     const { time, a } = new World();
     const same = a.locks.lockAll(['x', 'x']);
     expect(same.names).toEqual(['x']);
@@ -52,13 +52,13 @@ describe('several locks', () => {
     expect(() => a.locks.lockAll(['x', ''])).toThrow(/a name is/);
   });
 
-  it('take names that an object has already', async () => {
+  it('accepts names such as __proto__ and constructor', async () => {
     const { time, a } = new World();
     const held = await time.settled(a.locks.lockAll(['__proto__', 'constructor']).acquire());
     expect(Object.keys(held.fences).sort()).toEqual(['__proto__', 'constructor']);
   });
 
-  it('never wait for each other in a circle, whatever the order in which they are named', async () => {
+  it('never deadlocks, in whatever order the names are given', async () => {
     const { world, time } = new World();
     let turns = 0;
     const work = async (name: string, names: readonly string[]): Promise<void> => {
@@ -77,7 +77,7 @@ describe('several locks', () => {
     expect(locksIn(world)).toEqual([]);
   });
 
-  it('are all or none within the time-out, which is that of all of them', async () => {
+  it('applies one timeout to all locks, and releases the acquired ones when it expires', async () => {
     const { world, time, a, b } = new World();
     const [x, y] = await time.settled(Promise.all([b.lock('x').acquire(), b.lock('y').acquire()]));
     const from = time.now;
@@ -94,12 +94,12 @@ describe('several locks', () => {
     await time.advance(100);
     expect(locksIn(world)).toEqual(['y']);
     expect(y.valid).toBe(true);
-    // The last one first.
+    // The locks are released in reverse order.
     const removed = world.requests.filter(on('a', 'remove'));
     expect(removed.map(({ name }) => name)).toEqual(['x', 'w']);
   });
 
-  it('are given back when the wait is aborted, with the reason', async () => {
+  it('releases the acquired locks on abort, and reports the abort reason', async () => {
     const { world, time, a, b } = new World();
     await time.settled(b.lock('y').acquire());
     const stop = new AbortController();
@@ -116,7 +116,7 @@ describe('several locks', () => {
     expect(locksIn(world)).toEqual(['y']);
   });
 
-  it('keep the error of the first thing that went wrong, while the API server is away', async () => {
+  it('reports TIMEOUT promptly even if its releases cannot reach the API server', async () => {
     const { world, time, a, b } = new World();
     await time.settled(b.lock('y').acquire());
     const waiting = a.locks.lockAll(['x', 'y']).acquire({ timeout: 2_000 });
@@ -131,7 +131,7 @@ describe('several locks', () => {
     expect(locksIn(world)).toEqual(['y']);
   });
 
-  it('are lost while they wait, when one that was granted is', async () => {
+  it('fails with LOST if an acquired lock is lost while it waits for the next', async () => {
     const { world, time, a, b } = new World();
     const y = await time.settled(b.lock('y').acquire());
     const waiting = a.locks.lockAll(['w', 'x', 'y']).acquire();
@@ -146,7 +146,7 @@ describe('several locks', () => {
     expect(y.valid).toBe(true);
   });
 
-  it('are lost as soon as one of them is', async () => {
+  it('becomes invalid as soon as one of its locks is lost', async () => {
     const { world, time, a } = new World();
     const held = await time.settled(a.locks.lockAll(['x', 'y']).acquire());
     const { signal } = held;
@@ -160,7 +160,7 @@ describe('several locks', () => {
     expect(world.store.peek('x')).toBeUndefined();
   });
 
-  it('say so when the work has ended although one was lost', async () => {
+  it('rejects run with LOST if a lock was lost during the work', async () => {
     const { world, time, a } = new World();
     const running = a.locks.lockAll(['x', 'y']).run(async () => {
       await sleep(world, 2_000);
@@ -173,7 +173,7 @@ describe('several locks', () => {
     expect(world.holders('y')).toEqual([]);
   });
 
-  it('are tried together, and given back if one is taken', async () => {
+  it('releases the acquired locks if tryAcquire finds one taken', async () => {
     const { world, time, a, b } = new World();
     const y = await time.settled(b.lock('y').acquire());
     expect(await time.settled(a.locks.lockAll(['x', 'y', 'z']).tryAcquire())).toBeUndefined();
@@ -184,7 +184,7 @@ describe('several locks', () => {
     expect(held?.valid).toBe(true);
   });
 
-  it('are known to what runs inside of them', async () => {
+  it('detects nested acquisitions of its locks inside run', async () => {
     const { world, time, a } = new World();
     const all = a.locks.lockAll(['x', 'y']);
     await time.settled(
@@ -204,7 +204,7 @@ describe('several locks', () => {
     expect(locksIn(world)).toEqual([]);
   });
 
-  it('give back what was granted when one inside is refused', async () => {
+  it('releases the acquired locks if another one fails with REENTRANT', async () => {
     const { world, time, a } = new World();
     await time.settled(
       a.lock('y').run(async () => {
@@ -216,7 +216,7 @@ describe('several locks', () => {
     );
   });
 
-  it('end when the client is closed, after the work, which is told', async () => {
+  it('aborts the work on close, and releases the locks only after it has ended', async () => {
     const { world, time, a } = new World();
     const order: string[] = [];
     const running = a.locks.lockAll(['x', 'y']).run(async ({ signal }) => {
@@ -233,7 +233,7 @@ describe('several locks', () => {
     expect(locksIn(world)).toEqual([]);
   });
 
-  it('leave nothing behind when the answer to a grant was lost', async () => {
+  it('leaves no blocking entry if a CREATE takes effect after its timeout', async () => {
     const { world, time, a, b } = new World();
     const y = await time.settled(b.lock('y').acquire());
     world.injectOnce(on('a', 'create', 'x'), { kind: 'late', after: 20, lands: 4_000 });
@@ -246,7 +246,7 @@ describe('several locks', () => {
     expect(held.valid).toBe(true);
   });
 
-  it('ends a try with its signal, also while it gives back what it had', async () => {
+  it('returns from tryAcquire on abort without waiting for its releases', async () => {
     const { world, time, a, b } = new World();
     await time.settled(b.acquire('y'));
     world.injectOnce(on('a', 'remove', 'x'), { kind: 'slow', there: 100, back: 5_000 });

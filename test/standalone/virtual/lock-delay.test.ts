@@ -12,7 +12,7 @@ const DELAY = 30_000;
 const ask = { mode: 'exclusive', lockDelay: 30 } as const;
 const readerAsk = { ...ask, mode: 'shared' } as const;
 
-/** When the process revoked a session, of which it had then seen the death. */
+/** The time at which the process detected a death and revoked the session. */
 function sawDeath(process: VirtualProcess): number {
   const [revoked] = process.eventsOf('session-revoked');
   if (!revoked) throw new Error(`${process.name} has revoked nobody`);
@@ -20,7 +20,7 @@ function sawDeath(process: VirtualProcess): number {
 }
 
 describe('a lock with a lock-delay', () => {
-  it('stays taken for so long after a waiter has seen the death, and no longer', async () => {
+  it('stays taken for exactly that delay after a waiter has detected the death of the holder', async () => {
     const { world, time, a, b, waiting } = await contended(5_000, { ask });
     a.crash();
     const next = await time.settled(waiting, 2 * TTL + DELAY);
@@ -30,8 +30,8 @@ describe('a lock with a lock-delay', () => {
     expect(world.store.peek('x')).toBeUndefined();
   });
 
-  it('ends although rounding leaves a rest of it that is too small to move the clock', async () => {
-    // A floating-point number loses a digit where virtual time passes 2^20 ms, which happens during the delay.
+  it('becomes free even if rounding leaves a remaining delay below the clock precision', async () => {
+    // Floating-point precision halves when virtual time passes 2^20 ms, which happens during the delay.
     for (let seed = 1; seed <= 12; seed += 1) {
       const { time, a, b } = await locked({
         ask: { ...ask, lockDelay: 60 },
@@ -43,7 +43,7 @@ describe('a lock with a lock-delay', () => {
     }
   });
 
-  it('is handed over at once when it is released, and costs nothing', async () => {
+  it('is handed over immediately on a normal release, without extra requests', async () => {
     const { world, time, b, held } = await locked({ ask });
     const waiting = b.acquire('x', {}, ask);
     await time.advance(2_000);
@@ -57,7 +57,7 @@ describe('a lock with a lock-delay', () => {
     ).toEqual(['a create', 'b create', 'b patch', 'a replace', 'b remove']);
   });
 
-  it('is the same lock for the work that holds it, whatever delay is stated inside', async () => {
+  it('detects a nested acquisition that specifies a different lock-delay', async () => {
     const { time, a } = new World();
     const working = a.lock('x', ask).run(async () => {
       expect(await rejection(a.lock('x').acquire())).toMatchObject({ code: 'REENTRANT' });
@@ -68,7 +68,7 @@ describe('a lock with a lock-delay', () => {
     await time.settled(working);
   });
 
-  it('is not taken by one who tries once before the delay is over, but then', async () => {
+  it('is granted to tryAcquire only after the delay', async () => {
     const { time, a, b } = await locked({ ask });
     a.crash();
     await time.advance(3 * TTL);
@@ -78,7 +78,7 @@ describe('a lock with a lock-delay', () => {
     await time.settled(held?.release() ?? Promise.resolve());
   });
 
-  it('does not keep those of a process out of the queue while another of them tries once', async () => {
+  it('lets a caller queue while a tryAcquire of the same process waits for the delay', async () => {
     const { world, time, a, b, c } = await locked({ ask });
     a.crash();
     await time.advance(3 * TTL);
@@ -92,7 +92,7 @@ describe('a lock with a lock-delay', () => {
     await world.passOn(second);
   });
 
-  it('is not freed earlier by a reader that releases beside one that has died', async () => {
+  it('is not freed early when a live reader releases it while another reader is dead', async () => {
     const { time, a, b, c } = await locked({ ask: readerAsk });
     const reading = await time.settled(b.acquire('x', {}, readerAsk));
     const writing = c.acquire('x');
@@ -106,7 +106,7 @@ describe('a lock with a lock-delay', () => {
     await time.settled(held.release());
   });
 
-  it('is free at last, however many observers have died: the last one counts anew', async () => {
+  it('becomes free even if the waiter dies too, after the next waiter has counted the full delay', async () => {
     const { world, time, a, b, c } = await locked({ ask });
     void b.acquire('x').catch(() => undefined);
     a.crash();
@@ -119,9 +119,9 @@ describe('a lock with a lock-delay', () => {
     await time.settled(held.release());
   });
 
-  it('has none for an attempt that its living owner disowns', async () => {
+  it('applies no delay to an attempt that its live owner has abandoned', async () => {
     const { world, time, a, b } = new World();
-    // The create takes effect when the attempt is long over.
+    // The CREATE takes effect long after the attempt has timed out.
     world.injectEach(on('a', 'create', 'x'), { kind: 'late', after: 500, lands: 4_000 });
     const trying = a.acquire('x', { timeout: '2s' }, ask).catch(() => undefined);
     await time.settled(trying, 30_000);
@@ -132,8 +132,8 @@ describe('a lock with a lock-delay', () => {
   });
 });
 
-describe('whoever ends a process with a lock-delay', () => {
-  it('as its supervisor leaves the lock to those who wait, and the session for them to see', async () => {
+describe('cleaning up after a dead holder with a lock-delay', () => {
+  it('the supervisor leaves the entry and the revoked session, so that waiters count the delay', async () => {
     const { world, time, a, b } = await locked({ world: new SupervisedWorld(), ask });
     const other = await time.settled(a.acquire('y'));
     expect(other.valid).toBe(true);
@@ -149,7 +149,7 @@ describe('whoever ends a process with a lock-delay', () => {
     await time.settled(next.release());
   });
 
-  it('as a person who revokes its session, likewise; by force the lock is taken at once', async () => {
+  it('a manual revocation keeps the delay, but a forced release frees the lock immediately', async () => {
     const { world, time, a, b } = new World();
     const { workshop, list } = tools(world);
     await time.settled(a.acquire('x', {}, ask));

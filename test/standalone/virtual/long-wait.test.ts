@@ -5,7 +5,7 @@ import { TEXTS } from '../../../src/client/log.ts';
 
 const TOLD = ['long-wait', 'holder-silent', 'close-waits'] as const;
 
-/** The lines of the log about waits that take long. */
+/** The log lines that a process has written about long waits. */
 function told({ events }: TestProcess): string[] {
   return events.flatMap((event) => {
     const type = TOLD.find((one) => one === event.type);
@@ -25,7 +25,7 @@ async function errorsOf(
 const stubborn = (): Promise<void> => new Promise(() => undefined);
 
 describe('a long wait', () => {
-  it('names a living holder once, and does not take it for dead', async () => {
+  it('logs a live holder once, and does not report it as dead', async () => {
     await using cluster = new TestCluster();
     const [holder, waiter] = [cluster.process('web-1'), cluster.process('web-2')];
     await cluster.settled(holder.leasehold.lock('x').acquire());
@@ -41,7 +41,7 @@ describe('a long wait', () => {
     ]);
   });
 
-  it('says that the holder seems dead before the lock is free', async () => {
+  it('logs that the holder seems dead before the lock becomes free', async () => {
     await using cluster = new TestCluster();
     const [holder, waiter] = [cluster.process('web-1'), cluster.process('web-2')];
     await cluster.settled(holder.leasehold.lock('x').acquire());
@@ -58,8 +58,8 @@ describe('a long wait', () => {
     expect(told(waiter)).toHaveLength(2);
   });
 
-  it('looks again although the clock cannot tell such short times apart', async () => {
-    // At 2 ** 20 ms, where the holder begins to seem dead, it becomes half as precise.
+  it('keeps checking the holder even if the next check is due within the clock precision', async () => {
+    // Floating-point precision halves at 2 ** 20 ms, which is just when the holder starts to seem dead.
     const justBefore = 2 ** 20 - 1_000_000 - 5_000;
     for (let part = 1; part <= 50; part += 1) {
       await using cluster = new TestCluster();
@@ -73,7 +73,7 @@ describe('a long wait', () => {
     }
   });
 
-  it('of close() names the work that ignores its signal', async () => {
+  it('in close() reports the work that ignores its signal', async () => {
     await using cluster = new TestCluster();
     const { leasehold, events } = cluster.process('web-1');
     void leasehold.lock('x').run(stubborn);
@@ -94,10 +94,10 @@ describe('a long wait', () => {
   });
 });
 
-describe('TIMEOUT', () => {
+describe('the message of a TIMEOUT error', () => {
   const HELD = /held by web-1-\w+ for 3 min/;
 
-  it('names the holder, and how long it has had the lock', async () => {
+  it('names the holder and how long it has held the lock', async () => {
     await using cluster = new TestCluster();
     const [holder, waiter] = [
       cluster.process('web-1').leasehold,
@@ -115,7 +115,7 @@ describe('TIMEOUT', () => {
     for (const error of await errorsOf(cluster, waits)) expect(error).toMatch(HELD);
   });
 
-  it('tells another call of the same process, and of a lock server what is known', async () => {
+  it('says whether this process or another one holds the lock, also on a lock server', async () => {
     await using cluster = new TestCluster();
     cluster.server('orders');
     const [a, b] = [cluster.process('a').leasehold, cluster.process('b').leasehold];
@@ -130,7 +130,7 @@ describe('TIMEOUT', () => {
     await expect(cluster.settled(far)).rejects.toThrow(/2000 ms: another process holds it$/);
   });
 
-  it('asks whether a small number was meant as seconds', async () => {
+  it('hints that a small numeric timeout may have been meant as seconds', async () => {
     await using cluster = new TestCluster();
     const [a, b] = [cluster.process('a').leasehold, cluster.process('b').leasehold];
     await cluster.settled(a.lock('x').acquire());

@@ -7,8 +7,8 @@ import { FAILS, TTL, endOf, on, rejection, sessionOf } from './world/helpers.ts'
 import { contended, locked } from './world/locked.ts';
 import { World } from './world/world.ts';
 
-describe('an outage of the API server for one process', () => {
-  it('ends its holds by their signal before anybody else is granted', async () => {
+describe('a holder whose API requests fail', () => {
+  it('has its signal aborted before any other process is granted the lock', async () => {
     const { time, a, held, waiting } = await contended(30_000);
     a.host.cut = true;
     const cutAt = time.now;
@@ -26,13 +26,13 @@ describe('an outage of the API server for one process', () => {
     await time.settled(held.release());
   });
 
-  it('gives the work its margin even when the outage ends right after the loss', async () => {
+  it('keeps its safety margin even if the outage ends right after the session is lost', async () => {
     const { time, a, held, waiting } = await contended(30_000);
     a.host.cut = true;
     await time.runUntil(() => a.eventsOf('session-lost').length > 0, TTL);
     const lostAt = time.now;
     a.host.cut = false;
-    // The process goes on with a new session at once; its lost one must not be blanked too soon.
+    // The process continues with a new session immediately, and must not revoke its lost session too early.
     const other = await time.settled(a.acquire('other'));
     expect(other.valid).toBe(true);
     await time.settled(waiting);
@@ -40,7 +40,7 @@ describe('an outage of the API server for one process', () => {
     expect(held.valid).toBe(false);
   });
 
-  it('leaves the lock to others although it ends right after the loss: nobody renews what is lost', async () => {
+  it('never renews its lost session, even if the outage ends right after the loss', async () => {
     const { time, a, waiting } = await contended(3_000);
     a.host.cut = true;
     await time.runUntil(() => a.eventsOf('session-lost').length > 0, TTL);
@@ -51,7 +51,7 @@ describe('an outage of the API server for one process', () => {
   it.each<[string, Fault]>([
     ['comes late', { kind: 'slow', there: 1, back: 3_000 }],
     ['is lost', { kind: 'lose-answer', after: 3_000 }],
-  ])('counts from when the last renewal was sent, though its answer %s', async (_, fault) => {
+  ])('counts validity from when the last renewal was sent, even if the response %s', async (_, fault) => {
     const { world, time, a, held } = await locked();
     let sentAt = 0;
     world.injectOnce(on('a', 'replace'), fault, () => (sentAt = time.now));
@@ -61,7 +61,7 @@ describe('an outage of the API server for one process', () => {
     expect(time.now - sentAt).toBeCloseTo(TTL * 0.8);
   });
 
-  it('survives a server that asks for more patience than is left', async () => {
+  it('keeps its session if Retry-After is longer than the remaining validity', async () => {
     const { world, time, a, held } = await locked();
     world.injectOnce(on('a', 'replace'), { kind: 'refuse', status: 429, retryAfter: 32_000 });
     await time.advance(60_000);
@@ -69,7 +69,7 @@ describe('an outage of the API server for one process', () => {
     expect(a.eventsOf('session-lost')).toEqual([]);
   });
 
-  it('is told to who held at once, also while others of its process wait', async () => {
+  it('is notified of a deleted Lease immediately, even while other local callers wait', async () => {
     const { world, time, a, b } = new World();
     const work = rejection(a.lock('x').run(({ signal }) => firstAbort(signal)));
     await time.advance(1_000);
@@ -82,7 +82,7 @@ describe('an outage of the API server for one process', () => {
     await time.settled(Promise.all(both));
   });
 
-  it('is no reason to ask a server without end that reads and does not write', async () => {
+  it('backs off and keeps its session while reads succeed and writes fail', async () => {
     const { world, time, a, held } = await locked();
     const heal = world.injectEach(on('a', 'replace'), FAILS);
     expect((await world.sentWithin(10_000)).length).toBeLessThan(20);
@@ -93,8 +93,8 @@ describe('an outage of the API server for one process', () => {
   });
 });
 
-describe('a process that stands still', () => {
-  it('sees that its hold is over before it has run any timer', async () => {
+describe('a paused process', () => {
+  it('sees that its hold has expired before any timer has fired', async () => {
     const { time, a, b, held } = await locked();
     await time.advance(1_000);
     a.host.pause();
@@ -112,7 +112,7 @@ describe('a process that stands still', () => {
     expect((await time.settled(waiting)).valid).toBe(true);
   });
 
-  it('does not hold what it was granted when that answer comes too late', async () => {
+  it('ignores a grant whose response it processes after its session has expired', async () => {
     const { world, time, a, b } = new World();
     await world.passOn(a.acquire('warm-up'));
     const late = a.acquire('x');
@@ -128,7 +128,7 @@ describe('a process that stands still', () => {
     expect((await time.settled(late, 5_000)).fence).toBeGreaterThan(held.fence);
   });
 
-  it('as a waiter is passed over, and waits again', async () => {
+  it('is skipped as a waiter, and queues again when it resumes', async () => {
     const { world, time, b, c, held } = await locked();
     const second = b.acquire('x');
     await time.runUntil(() => world.queue('x').length === 1, 1_000);
@@ -146,8 +146,8 @@ describe('a process that stands still', () => {
   });
 });
 
-describe('a session that was lost', () => {
-  it('leaves no wait behind that was given up during the outage', async () => {
+describe('a lost session', () => {
+  it('leaves no entry for a wait that timed out during the outage', async () => {
     const { world, time, b, c, held } = await locked();
     const waiting = rejection(b.acquire('x', { timeout: '15s' }));
     await time.advance(1_000);
@@ -161,7 +161,7 @@ describe('a session that was lost', () => {
     await time.settled(c.acquire('x'), 100);
   });
 
-  it.each(['held', 'released'])('keeps nobody waiting for a lock that was %s', async (what) => {
+  it.each(['held', 'released'])('leaves no entry for a lock that was %s during the outage', async (what) => {
     const { world, time, a, b, held } = await locked();
     a.host.cut = true;
     if (what === 'released') void held.release();
@@ -174,7 +174,7 @@ describe('a session that was lost', () => {
     await time.settled(b.acquire('x'), 100);
   });
 
-  it.each(['joined', 'left'])('does not stay in a group that it has %s', async (what) => {
+  it.each(['joined', 'left'])('leaves no entry in a group that it has %s', async (what) => {
     const { world, time, a } = new World();
     const membership = await time.settled(a.groups.group('x').join());
     a.host.cut = true;
@@ -200,7 +200,7 @@ describe('a session that was lost', () => {
     ['a try', tried, 'fail'],
     ['a reader', read, 'hang'],
     ['a join', join, 'hang'],
-  ])('leaves no entry of %s that a long outage has cut off (%#)', async (_, ask, requests) => {
+  ])('leaves no entry for %s that a long outage interrupted (%#)', async (_, ask, requests) => {
     const { world, time, a, held } = await locked();
     await time.settled(held.release());
     world.injectOnce(on('a', 'create'), { kind: 'lose-answer', after: 10 });
@@ -217,7 +217,7 @@ describe('a session that was lost', () => {
     expect(world.store.peek('x')).toBeUndefined();
   });
 
-  it('is removed in the end, however often somebody changes it meanwhile', async () => {
+  it('is eventually deleted, even after many write conflicts', async () => {
     const { world, time, a, held } = await locked();
     const { name } = sessionOf(world, 'a').metadata;
     const heal = world.injectEach((request) => request.process === 'a' && request.name === name, {

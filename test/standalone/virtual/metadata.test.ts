@@ -6,7 +6,7 @@ import { on, rejection, sleep } from './world/helpers.ts';
 import { locked } from './world/locked.ts';
 import { World } from './world/world.ts';
 
-/** What the entries of lock `x` say, of those who hold or of those who wait. */
+/** The metadata in the holder entries of lock `x`, or in its queue entries. */
 function said(world: World, prefix = HOLDER_PREFIX): (Metadata | undefined)[] {
   const annotations = Object.entries(world.store.peek('x')?.metadata.annotations ?? {});
   return annotations.flatMap(([key, text]) => {
@@ -18,8 +18,8 @@ function said(world: World, prefix = HOLDER_PREFIX): (Metadata | undefined)[] {
 const migration = { why: 'migration of "orders", 2 = 3', change: 4711, urgent: true };
 const backup = { why: 'backup' };
 
-describe('metadata', () => {
-  it('stands in the record while one waits, and goes with it into the hold', async () => {
+describe('lock metadata', () => {
+  it('is stored in the queue entry, and carried over to the holder entry', async () => {
     const { world, time, a, b, held } = await locked({ metadata: migration });
     expect(said(world)).toEqual([migration]);
     const next = b.acquire('x', { metadata: backup });
@@ -33,7 +33,7 @@ describe('metadata', () => {
     expect(said(world)).toEqual([backup]);
   });
 
-  it('costs nothing while those of one process take short turns', async () => {
+  it('costs no requests while callers of one process take short turns', async () => {
     const { world, time, a } = new World();
     const works = [migration, backup, migration].map(async (metadata) => {
       const held = await a.acquire('x', { metadata });
@@ -45,7 +45,7 @@ describe('metadata', () => {
     expect(writes).toEqual(['a create', 'a remove']);
   });
 
-  it('is of whoever holds for long, of those of a process that take turns', async () => {
+  it('is updated when the next local caller holds the lock for over a second', async () => {
     const { world, time, a, b, held: first } = await locked({ metadata: migration });
     const second = a.acquire('x', { metadata: backup });
     const third = a.acquire('x');
@@ -65,7 +65,7 @@ describe('metadata', () => {
     await world.closeAll(a, b);
   });
 
-  it('is told anew of whoever held before, also where the answer for another was lost', async () => {
+  it('is written back to an earlier value even if the response to the last update was lost', async () => {
     const { world, time, a, held: first } = await locked({ metadata: migration });
     const second = a.acquire('x', { metadata: backup });
     const third = a.acquire('x', { metadata: migration });
@@ -80,7 +80,7 @@ describe('metadata', () => {
     await time.settled(last.release());
   });
 
-  it('does not bring back an entry that somebody has taken out', async () => {
+  it('does not recreate a removed entry when it is updated', async () => {
     const { world, time, a, held: first } = await locked({ metadata: migration });
     const second = a.acquire('x', { metadata: backup });
     await time.settled(first.release());
@@ -92,7 +92,7 @@ describe('metadata', () => {
     expect(turn.valid).toBe(false);
   });
 
-  it('that cannot be stored keeps no process from ending', async () => {
+  it('does not block close if it cannot be stored', async () => {
     const { world, time, a, held: first } = await locked({ metadata: migration });
     const second = a.acquire('x', { metadata: backup });
     await time.settled(first.release());
@@ -104,7 +104,7 @@ describe('metadata', () => {
     expect(a.host.timers).toBe(0);
   });
 
-  it('of readers that share an entry is that of the first who still reads', async () => {
+  it('of an entry shared by readers is that of the oldest remaining reader', async () => {
     const { world, time, a } = new World();
     const read = { mode: 'shared' } as const;
     const first = await time.settled(a.acquire('x', { metadata: migration }, read));
@@ -117,7 +117,7 @@ describe('metadata', () => {
     await time.settled(second.release());
   });
 
-  it('is refused before anything is sent if it is too long or not flat', async () => {
+  it('is rejected without a request if it is too long or not flat', async () => {
     const { world, a } = new World();
     const bad = [{ text: 'x'.repeat(300) }, { deep: {} }, { none: Number.NaN }, ['one']];
     for (const metadata of bad as unknown as Metadata[]) {

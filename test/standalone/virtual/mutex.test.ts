@@ -3,7 +3,7 @@ import { World } from './world/world.ts';
 import { contended, locked } from './world/locked.ts';
 
 describe('a free lock', () => {
-  it('costs one CREATE and one DELETE, and nothing is left of it', async () => {
+  it('costs one CREATE and one DELETE, and leaves no Lease behind', async () => {
     const { world, time, a } = new World();
     const held = await time.settled(a.acquire('invoices'));
     expect(held.valid).toBe(true);
@@ -18,7 +18,7 @@ describe('a free lock', () => {
 });
 
 describe('a contended lock', () => {
-  it('costs a waiter a refused CREATE, a watch and a join, and a handoff one PUT', async () => {
+  it('costs a waiter a conflicting CREATE, a watch and a PATCH, and the handoff one PUT', async () => {
     const { world, time, b, held } = await locked();
     const waiting = b.acquire('x');
     await time.runUntil(() => world.queue('x').length === 1, 1_000);
@@ -38,7 +38,7 @@ describe('a contended lock', () => {
     expect(world.store.peek('x')).toBeUndefined();
   });
 
-  it('is not granted first to who held it a moment ago, by what it saw then', async () => {
+  it('does not let the previous holder jump the queue because of a stale cached record', async () => {
     const { world, time, a, c, held: first, waiting: second } = await contended(100);
     await time.settled(first.release());
     const held = await time.settled(second);
@@ -53,7 +53,7 @@ describe('a contended lock', () => {
     await time.settled(last, 50);
   });
 
-  it('tells that the API server does not answer, whatever is known from before', async () => {
+  it('reports an unreachable API server even if the record is cached', async () => {
     const { world, time, a, held: first, waiting: second } = await contended(100);
     await time.settled(first.release());
     const held = await time.settled(second);
@@ -69,7 +69,7 @@ describe('a contended lock', () => {
     await time.settled(last, 50);
   });
 
-  it('is served when everybody comes at once and holds for no time', async () => {
+  it('serves all processes quickly when they arrive together and release immediately', async () => {
     const { world } = new World();
     const processes = Array.from({ length: 8 }, (_, index) => world.process(`p${String(index)}`));
     let turns = 0;

@@ -11,7 +11,7 @@ function listLease(world: World): string {
   return world.store.names().find((name) => name.startsWith(LIST)) ?? '';
 }
 
-/** Process `a` stands with this priority, and nobody else. */
+/** Sets up an election whose only candidate is process `a`, with the given priority. */
 async function ledWith(priority: number | undefined, duration = 1_000): Promise<World> {
   const world = new World();
   stands(world, 'a', priority === undefined ? {} : { priority });
@@ -20,7 +20,7 @@ async function ledWith(priority: number | undefined, duration = 1_000): Promise<
 }
 
 describe('a candidate of higher priority', () => {
-  it('is handed the election over in an orderly way, after the time that it has to wait', async () => {
+  it('takes over gracefully after preemptAfter', async () => {
     const { world, time } = await ledWith(1, 5_000);
     const b = stands(world, 'b', { priority: 2 });
     const c = stands(world, 'c', {});
@@ -34,8 +34,8 @@ describe('a candidate of higher priority', () => {
     expect(c.process.eventsOf('leading')).toEqual([]);
   });
 
-  it('takes one look into the list and one PATCH more', async () => {
-    // Not in the moment of a renewal.
+  it('preempts the leader with one read of the candidate list and one PATCH', async () => {
+    // Start at a time that does not coincide with a renewal.
     const { world, time } = await ledWith(1, 5_500);
     stands(world, 'b', { priority: 2 });
     await time.advance(10_000);
@@ -47,7 +47,7 @@ describe('a candidate of higher priority', () => {
     expect(sent.filter(({ verb }) => verb === 'get').map(({ name }) => name)).toHaveLength(3);
   });
 
-  it('waits for nothing when the leader is of the same priority, or states none', async () => {
+  it('does not preempt a leader with the same priority or with none', async () => {
     for (const priority of [2, undefined]) {
       const { world, time } = await ledWith(priority);
       const b = stands(world, 'b', { priority: 2 });
@@ -57,14 +57,14 @@ describe('a candidate of higher priority', () => {
     }
   });
 
-  it('of several is the best, in one step', async () => {
+  it('takes over in a single transition if it has the highest priority of several', async () => {
     const { world, time } = await ledWith(-5);
     for (const priority of [3, 9, 7]) stands(world, `p${String(priority)}`, { priority });
     await time.advance(PREEMPT_AFTER + 3 * RETRY_PERIOD);
     expect(leaseOf(world).spec).toMatchObject({ holderIdentity: 'p9_1', leaseTransitions: 1 });
   });
 
-  it('is not kept from it by a better one that is in the list and does not act', async () => {
+  it('still takes over if an even higher candidate is listed but cannot act', async () => {
     const { world, time } = await ledWith(1);
     const best = stands(world, 'best', { priority: 9 });
     stands(world, 'b', { priority: 2 });
@@ -74,12 +74,12 @@ describe('a candidate of higher priority', () => {
     expect(best.process.eventsOf('preempting')).toEqual([]);
   });
 
-  it('changes hands for a priority no more often than once in the time to wait', async () => {
+  it('preempts at most once per preemptAfter', async () => {
     const { world, time } = await ledWith(1);
     const { election } = stands(world, 'b', { priority: 2 });
     for (let round = 0; round < 20; round += 1) {
       await time.advance(15_000);
-      // It is no good leader.
+      // The preferred candidate keeps resigning.
       void election.resign();
     }
     const changes = leaseOf(world).spec?.leaseTransitions ?? 0;
@@ -87,7 +87,7 @@ describe('a candidate of higher priority', () => {
     expect(changes).toBeLessThanOrEqual((2 * 300_000) / PREEMPT_AFTER);
   });
 
-  it('asks again when its request was lost, and no later leader', async () => {
+  it('resends its resign request if that was lost', async () => {
     const { world, time } = await ledWith(1);
     const b = stands(world, 'b', { priority: 2 });
     let lost = 0;
@@ -102,7 +102,7 @@ describe('a candidate of higher priority', () => {
     expect(b.process.eventsOf('preempting')).toHaveLength(1);
   });
 
-  it('that arrives when the leader has changed is of no effect', async () => {
+  it('does not affect a later leader if its resign request arrives late', async () => {
     const { world, time } = await ledWith(1);
     stands(world, 'b', { priority: 2 });
     const c = stands(world, 'c', { priority: 2 });
@@ -116,7 +116,7 @@ describe('a candidate of higher priority', () => {
 });
 
 describe('the list of candidates', () => {
-  it('has those who gave a priority, the best first, and nobody else', async () => {
+  it('contains only candidates with a priority, the highest first', async () => {
     const { world, time } = new World();
     stands(world, 'a', { priority: 0 });
     stands(world, 'b', { priority: 7, identity: 'pod b/1 ü' });
@@ -132,13 +132,13 @@ describe('the list of candidates', () => {
     expect(sent.map(({ verb }) => verb)).toEqual(['get', 'get', 'get']);
   });
 
-  it('is empty where there are none', async () => {
+  it('is empty if there are no candidates', async () => {
     const { world, time } = new World();
     const election = world.process('o').election('controller');
     expect(await time.settled(election.candidates())).toEqual([]);
   });
 
-  it('leaves out who is sick, who has not stood long enough, and who is dead', async () => {
+  it('omits candidates that are unhealthy, dead, or still waiting for standFor', async () => {
     const { world, time } = new World();
     let healthy = true;
     stands(world, 'a', { priority: 1, health: () => healthy });
@@ -161,7 +161,7 @@ describe('the list of candidates', () => {
   });
 
   it.each(['a', 'b'])(
-    'is freed of the dead %s by whoever comes next, and gone with the last',
+    'has the dead candidate %s removed by the next one to join, and is deleted when the last one leaves',
     async (dead) => {
       const { world, time } = new World();
       const [a, b] = [stands(world, 'a', { priority: 1 }), stands(world, 'b', { priority: 2 })];
@@ -180,7 +180,7 @@ describe('the list of candidates', () => {
     },
   );
 
-  it('has a candidate again whose session was lost', async () => {
+  it('lists a candidate again after its session was lost', async () => {
     const { world, time } = new World();
     const a = stands(world, 'a', { priority: 1 });
     await time.advance(5_000);
@@ -193,7 +193,7 @@ describe('the list of candidates', () => {
     expect(listed).toEqual([{ identity: 'a_1', priority: 1 }]);
   });
 
-  it('costs a candidate with one a few requests to enter and one to leave', async () => {
+  it('costs a candidate a few requests to join and one to leave', async () => {
     const { world, time } = new World();
     const sent = (of: string, since: number): string[] =>
       world.requests
@@ -202,13 +202,13 @@ describe('the list of candidates', () => {
         .map(({ verb }) => verb);
     const a = stands(world, 'a', { priority: 1 });
     await time.advance(3_000);
-    // Its session, the list, and a look whether anybody in it is dead.
+    // It creates its session and the list, and then checks the list for dead entries.
     expect(sent('a', 0)).toEqual(['create', 'create', 'get', 'watch']);
     stands(world, 'b', { priority: 1 });
     await time.advance(3_000);
     const [own, ...entry] = sent('b', 0);
     expect(own).toBe('create');
-    // Refused, as there is one; and in the end the session of the other.
+    // The CREATE conflicts with the existing list. The last GET reads the other candidate's session.
     expect(entry).toEqual(['create', 'watch', 'replace', 'get', 'get']);
     const before = world.requests.length;
     await time.settled(a.process.close(), 5_000);

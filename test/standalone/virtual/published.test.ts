@@ -20,7 +20,7 @@ function textOf(leader: Leader | undefined): string {
 }
 
 describe('a value that a leader publishes', () => {
-  it('is in the write that wins, and costs none of its own', async () => {
+  it('is part of the winning write, and costs no extra request', async () => {
     const { world, time, election, process } = alone();
     const term = await time.settled(election.acquire({ value: 'http://a:80' }));
     expect(world.requestsOn('controller').filter((sent) => !sent.endsWith('watch'))).toEqual([
@@ -35,7 +35,7 @@ describe('a value that a leader publishes', () => {
     expect(world.store.names()).toEqual(['controller']);
   });
 
-  it('changes by one write, which observers see, and is one leader all the time', async () => {
+  it('is updated by one write, which observers see without a leader change', async () => {
     const { world, time, term } = await led();
     const seen = observed(world);
     await time.advance(100);
@@ -52,7 +52,7 @@ describe('a value that a leader publishes', () => {
     expect(changes).toHaveLength(1);
   });
 
-  it('is stored with later ones that came while a renewal was on its way', async () => {
+  it('resolves once a later value is stored, if several were published during a renewal', async () => {
     const { world, time, term } = await led();
     world.injectOnce(on('a', 'replace'), { kind: 'slow', there: 300, back: 300 });
     const all = ['1', '2', '3'].map((value) => term.publish(value));
@@ -60,7 +60,7 @@ describe('a value that a leader publishes', () => {
     expect(notes(world)['leasehold.dev/value']).toBe('3');
   });
 
-  it('is known to be stored although the answer was lost', async () => {
+  it('is confirmed as stored even if the response was lost', async () => {
     const { world, time, term } = await led();
     world.injectOnce(on('a', 'replace'), { kind: 'lose-answer', after: 50 });
     const before = world.requests.length;
@@ -69,7 +69,7 @@ describe('a value that a leader publishes', () => {
     expect(notes(world)['leasehold.dev/value']).toBe('v1');
   });
 
-  it('that could not be stored before the end of the term is refused', async () => {
+  it('fails with LOST if it cannot be stored before the term ends', async () => {
     const { time, a, term } = await led();
     a.process.host.cut = true;
     const error = await time.settled(rejection(term.publish('v1')), RENEW_DEADLINE + 100);
@@ -77,13 +77,13 @@ describe('a value that a leader publishes', () => {
     expect(await time.settled(rejection(term.publish('v2')))).toMatchObject({ code: 'LOST' });
   });
 
-  it('is never shown as that of another leader', async () => {
+  it('is never attributed to another leader', async () => {
     const { world, time, election, process } = alone();
     await time.settled(election.acquire({ value: 'of a' }));
     const seen = observed(world);
     await time.advance(5_000);
     process.crash();
-    // As client-go takes over: it keeps annotations that it does not know.
+    // Take over as client-go does, which keeps unknown annotations.
     await time.advance(LEASE_DURATION + 1_000);
     const dead = leaseOf(world);
     const spec = { ...dead.spec, holderIdentity: 'go', leaseTransitions: 1 };
@@ -97,7 +97,7 @@ describe('a value that a leader publishes', () => {
     expect(KEYS.some((key) => key in notes(world))).toBe(false);
   });
 
-  it('comes back when somebody has edited it by hand', async () => {
+  it('is restored after a manual edit', async () => {
     const { world, time, term } = await led();
     await time.settled(term.publish('mine'));
     world.store.editByHand('controller', { annotations: { 'leasehold.dev/value': 'theirs' } });
@@ -106,7 +106,7 @@ describe('a value that a leader publishes', () => {
     expect(term.valid).toBe(true);
   });
 
-  it('of too many bytes, or that is no text, is refused before anything is sent', async () => {
+  it('is rejected without a request if it is too long or not valid text', async () => {
     const { world, time, election } = alone();
     for (const value of ['ä'.repeat(513), '\ud800', 7 as unknown as string]) {
       const refused = [election.acquire({ value }), election.run(() => undefined, { value })];

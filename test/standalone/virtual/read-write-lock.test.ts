@@ -15,7 +15,7 @@ function writes(world: World, from = 0): string[] {
 }
 
 describe('a read-write lock', () => {
-  it('is read by several at the same time, each for two writes', async () => {
+  it('is held by several readers at the same time', async () => {
     const { world, time, b, held: first } = await locked({ ask: READ });
     const second = await time.settled(reader(b).acquire());
     expect([first.valid, second.valid]).toEqual([true, true]);
@@ -31,7 +31,7 @@ describe('a read-write lock', () => {
     ]);
   });
 
-  it('is written by one alone, and those who come later wait in their order', async () => {
+  it('is held by only one writer, and later readers wait behind it', async () => {
     const { time, a, b, c, d } = new World();
     const order: string[] = [];
     const noted = async (name: string, acquiring: Promise<Held>): Promise<Held> => {
@@ -54,7 +54,7 @@ describe('a read-write lock', () => {
     expect(readers.every(({ valid, fence }) => valid && fence > writer.fence)).toBe(true);
   });
 
-  it('grants fifty readers behind a writer by one write', async () => {
+  it('is granted to 50 readers queued behind a writer with a single write', async () => {
     const { world, time } = new World();
     const writer = await time.settled(world.process('w').lock('x').acquire());
     const reading = Array.from({ length: 50 }, (_, index) =>
@@ -67,7 +67,7 @@ describe('a read-write lock', () => {
     expect(writes(world, before)).toEqual(['w replace']);
   });
 
-  it('is released by ten readers at once without writes that could conflict', async () => {
+  it('is released by 10 readers concurrently without conflicting writes', async () => {
     const { world, time } = new World();
     const reads: Held[] = [];
     for (let index = 0; index < 10; index += 1) {
@@ -79,7 +79,7 @@ describe('a read-write lock', () => {
     expect(world.store.peek('x')).toBeUndefined();
   });
 
-  it('is not to be had by a writer that tries, who asks after one of those that read', async () => {
+  it('fails the tryAcquire of a writer after checking the session of only one reader', async () => {
     const { world, time } = new World();
     const readers = ['r1', 'r2', 'r3'].map((name) => reader(world.process(name)).acquire());
     await time.settled(Promise.all(readers));
@@ -104,7 +104,7 @@ describe('a read-write lock', () => {
     expect(world.store.peek('x')).toBeUndefined();
   });
 
-  it('lets in all readers of one process that wait, as soon as one of them may read', async () => {
+  it('admits all waiting readers of a process together', async () => {
     const { world, time, b, c, held: writer } = await locked();
     const first = reader(b).acquire();
     await time.advance(50);
@@ -117,16 +117,16 @@ describe('a read-write lock', () => {
     const reading = await time.settled(Promise.all([first, ...others]), 50);
     expect(writes(world, before)).toEqual(['a replace']);
     expect(world.holders('x')).toHaveLength(1);
-    // Who comes now waits behind the writer, so that it is passed once at most.
+    // A reader that arrives now waits behind the writer, so that the writer is overtaken at most once.
     const late = reader(b).acquire();
     for (const one of reading) await time.settled(one.release());
     await world.passOn(next, 50);
     await world.passOn(late, 50);
   });
 
-  it('does not let the readers of one process keep a writer waiting', async () => {
+  it('does not let the readers of one process starve a writer', async () => {
     const { time, a, b, held: first } = await locked({ ask: READ });
-    // Long enough for it to be watched.
+    // Wait until the holder has started to watch the record.
     await time.advance(2_000);
     const writing = b.lock('x').acquire();
     await time.advance(100);
@@ -141,7 +141,7 @@ describe('a read-write lock', () => {
     expect(last.fence).toBeGreaterThan(writer.fence);
   });
 
-  it('disowns an entry that comes when its wait is over', async () => {
+  it('abandons the entry of a reader if it is stored after the wait has timed out', async () => {
     const { world, time, b, c, held } = await locked({ ask: READ });
     world.injectOnce(on('b', 'replace', 'x'), { kind: 'late', after: 20, lands: 5_000 });
     const stop = world.injectEach(
@@ -159,7 +159,7 @@ describe('a read-write lock', () => {
     await time.settled(c.lock('x').acquire(), 5_000);
   });
 
-  it('lets readers in at once when the writer before them gives up', async () => {
+  it('admits readers immediately when the writer ahead of them gives up', async () => {
     const { time, b, c } = await locked({ ask: READ });
     const stop = new AbortController();
     const writing = rejection(b.lock('x').acquire({ signal: stop.signal }));
@@ -171,7 +171,7 @@ describe('a read-write lock', () => {
     await time.settled(behind, 50);
   });
 
-  it('is downgraded without a gap: readers who are next come in, and whoever wants to write does not', async () => {
+  it('is downgraded atomically, admitting the next readers but no writer', async () => {
     const { world, time, a, b, c, d, held: writing } = await locked();
     const second = reader(b).acquire();
     await time.advance(50);
@@ -187,7 +187,7 @@ describe('a read-write lock', () => {
     expect(writes(world, before)).toEqual(['a replace']);
     expect([reading.valid, joined.valid]).toEqual([true, true]);
     expect(reading.fence).toBeGreaterThan(writing.fence);
-    // The same entry, all the time.
+    // The downgraded holder has kept its entry, and one reader has joined.
     expect(world.holders('x')).toHaveLength(2);
     await time.settled(writing.release());
     await time.advance(5_000);
@@ -199,7 +199,7 @@ describe('a read-write lock', () => {
     expect(world.store.peek('x')).toBeUndefined();
   });
 
-  it('is downgraded by one write, whatever became of its answer', async () => {
+  it('is downgraded with one write even if the response is lost', async () => {
     const { world, time, a, held: writing } = await locked();
     const isWrite = on('a', 'replace', 'x');
     world.injectEach(isWrite, { kind: 'lose-answer' });
@@ -208,15 +208,15 @@ describe('a read-write lock', () => {
     expect(world.requests.filter(isWrite)).toHaveLength(1);
   });
 
-  it('does not outlive its entry while it is downgraded', async () => {
+  it('fails a downgrade with LOST if the Lease was deleted', async () => {
     const { world, time, a, held: writing } = await locked();
     world.store.removeByHand('x');
     expect(await endOf(time.settled(a.downgrade('x', writing), TTL))).toBe('LOST');
-    // And the next one is free to come.
+    // The lock can be acquired again.
     await time.settled(a.acquire('x'), 1_000);
   });
 
-  it('is lost, not downgraded, where its process stood still while it was', async () => {
+  it('fails a downgrade with LOST if the session expired during a process pause', async () => {
     const { time, a, b, held: writing } = await locked();
     const downgrading = rejection(a.downgrade('x', writing));
     a.host.pause();
@@ -227,7 +227,7 @@ describe('a read-write lock', () => {
     await time.settled(next.release());
   });
 
-  it('leaves nothing behind where its wait ends while it enters', async () => {
+  it('leaves no entry if a reader aborts while its write is in flight', async () => {
     const { world, time, b, c, held } = await locked({ ask: READ });
     const stop = new AbortController();
     world.injectOnce(on('b', 'replace', 'x'), { kind: 'slow', there: 100, back: 500 });
@@ -242,7 +242,7 @@ describe('a read-write lock', () => {
     await time.settled(c.lock('x').acquire(), 50);
   });
 
-  it('is released when a downgrade is refused, and kept when it is of a read', async () => {
+  it('is released if a downgrade is rejected, and kept if a read hold is passed to downgrade', async () => {
     const { world, time, a, held: writing } = await locked();
     world.injectOnce(on('a', 'replace', 'x'), { kind: 'refuse', status: 422, reason: 'Invalid' });
     const refused = rejection(time.settled(a.downgrade('x', writing), TTL));
@@ -254,7 +254,7 @@ describe('a read-write lock', () => {
     expect(world.store.peek('x')).toBeUndefined();
   });
 
-  it('is not downgraded twice, nor by a hold of something else', async () => {
+  it('rejects a second downgrade, and a hold of another lock', async () => {
     const { world, time, a, held: writing } = await locked();
     const other = await time.settled(a.lock('y').acquire());
     expect(await rejection(a.downgrade('x', other))).toMatchObject({ code: 'INVALID_ARGUMENT' });
@@ -265,7 +265,7 @@ describe('a read-write lock', () => {
     await world.closeAll(a);
   });
 
-  it('refuses to write inside of a read, and to read inside of a write, which would wait for ever', async () => {
+  it('fails with DEADLOCK for a write inside a read, and for a read inside a write', async () => {
     const { world, time, a } = new World();
     const [read, write] = [reader(a), a.lock('x')];
     const codes = await time.settled(

@@ -7,7 +7,7 @@ import { World } from './world/world.ts';
 const LOCK = { labels: { 'leasehold.dev/role': 'lock' } };
 
 describe('a full queue', () => {
-  it('keeps at most 64 entries, and everybody is served', async () => {
+  it('keeps at most 64 entries, and still serves every process', async () => {
     const { world, time } = new World();
     const processes = Array.from({ length: 71 }, (_, index) => world.process(`p${String(index)}`));
     const first = await time.settled((processes[0] ?? world.process('p')).acquire('x'));
@@ -20,7 +20,7 @@ describe('a full queue', () => {
       await held.release();
     });
     await time.advance(10_000);
-    // Those who come at the same moment may join before they see that it is full.
+    // Processes that arrive together may join before they see that the queue is full.
     expect(world.queue('x').length).toBeLessThanOrEqual(64);
     expect(most).toBeLessThanOrEqual(70);
     await time.settled(first.release());
@@ -32,7 +32,7 @@ describe('a full queue', () => {
     await world.closeAll(...processes);
   });
 
-  it('takes nobody out who holds, by a request with which it has left the queue before', async () => {
+  it('does not lose a holder when its earlier PATCH to leave the queue arrives late', async () => {
     const { world, time, held: first } = await locked();
     let leaver = '';
     world.inject(({ process, verb, body }) => {
@@ -48,15 +48,15 @@ describe('a full queue', () => {
       expect(held.valid).toBe(true);
       await held.release();
     });
-    // All are back in the queue.
+    // Wait until all processes have rejoined the queue.
     await time.advance(25_000);
     await time.settled(first.release());
     await time.settled(Promise.all(works), 60_000);
   });
 });
 
-describe('a record that cannot be used', () => {
-  it('blocks when the annotation of a holder cannot be read', async () => {
+describe('a malformed or foreign lock record', () => {
+  it('blocks the lock if a holder annotation cannot be parsed', async () => {
     for (const way of ['acquire', 'tryAcquire'] as const) {
       const { world, time, a } = new World();
       const annotations = { [`${HOLDER_PREFIX}0a-1`]: 'garbage' };
@@ -70,7 +70,7 @@ describe('a record that cannot be used', () => {
     }
   });
 
-  it('is left alone when it is somebody else’s', async () => {
+  it('is left unchanged if the Lease belongs to another program', async () => {
     for (const way of ['acquire', 'tryAcquire'] as const) {
       const { world, time, a } = new World();
       const lease = { metadata: { name: 'x' }, spec: { holderIdentity: 'controller' } };
@@ -82,21 +82,21 @@ describe('a record that cannot be used', () => {
     }
   });
 
-  it('is released all the same when an unreadable holder appears beside', async () => {
+  it('can still be released after an unparsable holder annotation was added', async () => {
     const { world, time, held } = await locked();
     world.store.editByHand('x', { annotations: { [`${HOLDER_PREFIX}0a-1`]: 'garbage' } });
     await time.settled(held.release(), 1_000);
     expect(world.holders('x')).toEqual(['0a-1']);
   });
 
-  it('does not block when the annotation of a waiter cannot be read', async () => {
+  it('does not block the lock if a waiter annotation cannot be parsed', async () => {
     const { world, time, held, waiting } = await contended(100);
     world.store.editByHand('x', { annotations: { [`${QUEUE_PREFIX}0a-1`]: 'garbage' } });
     await time.settled(held.release());
     await time.settled(waiting, 1_000);
   });
 
-  it('of a newer version is waited for, and never dropped', async () => {
+  it('makes callers wait for an entry of a newer format version, which is never removed', async () => {
     const { world, time, a } = new World();
     const text = 'v=2 session=new-1 uid=u permits=3';
     const annotations = { [`${HOLDER_PREFIX}0a-1`]: text };
@@ -107,7 +107,7 @@ describe('a record that cannot be used', () => {
     expect(world.store.peek('x')?.metadata.annotations).toMatchObject(annotations);
   });
 
-  it('and a session that is none is never revoked', async () => {
+  it('never causes a Lease that is not a session to be revoked', async () => {
     const { world, time, b } = new World();
     world.store.create(
       { metadata: { name: 'victim' }, spec: { holderIdentity: 'me' } },
@@ -123,8 +123,8 @@ describe('a record that cannot be used', () => {
   });
 });
 
-describe('names', () => {
-  it('that are no DNS subdomains are kept in an annotation', async () => {
+describe('lock names', () => {
+  it('that are not DNS subdomains are stored in an annotation', async () => {
     const { world, time, a } = new World();
     const held = await time.settled(a.acquire('Rechnungen / 2026'));
     expect(held.name).toBe('Rechnungen / 2026');
@@ -142,7 +142,7 @@ describe('names', () => {
 describe('a watch', () => {
   for (const watchList of [true, false]) {
     const server = watchList ? 'with' : 'without';
-    it(`that breaks or goes silent does not stop a waiter (server ${server} WatchList)`, async () => {
+    it(`that breaks or stalls does not block a waiter (server ${server} WatchList)`, async () => {
       const { world, a, b } = new World({ watchList });
       for (const trouble of ['cut', 'silence'] as const) {
         const held = await world.time.settled(a.acquire('x'));
@@ -157,7 +157,7 @@ describe('a watch', () => {
     });
   }
 
-  it('from too old a version begins anew', async () => {
+  it('is restarted if its resourceVersion has been compacted', async () => {
     const { world, a, b } = new World({ watchList: false });
     const held = await world.time.settled(a.acquire('x'));
     world.compactedBefore = Number.POSITIVE_INFINITY;
@@ -169,7 +169,7 @@ describe('a watch', () => {
     await world.time.settled(waiting, 1_000);
   });
 
-  it('that may not be opened is an error, not an endless wait', async () => {
+  it('that is forbidden fails the call instead of waiting forever', async () => {
     const { world, time, b } = await locked();
     world.injectEach(on('b', 'watch', 'x'), FORBIDDEN);
     const error = await time.settled(rejection(b.acquire('x')), 10_000);

@@ -9,7 +9,7 @@ import { World } from './world/world.ts';
 const UNAUTHORIZED: Fault = { kind: 'refuse', status: 401, reason: 'Unauthorized' };
 const UNAVAILABLE: Fault = { kind: 'fail', status: 503, done: false };
 
-/** Everything that waits for the API server: resolves once it has got what it waits for. */
+/** Every kind of call that waits for the API server. Each resolves once it has succeeded. */
 const WAITS: Record<string, (process: VirtualProcess) => Promise<unknown>> = {
   mutex: (process) => process.lock('x').acquire(),
   'read-write lock': (process) => process.lock('x', { mode: 'shared' }).acquire(),
@@ -33,7 +33,7 @@ const WAITS: Record<string, (process: VirtualProcess) => Promise<unknown>> = {
   counter: (process) => process.shared.counter('x').add(1),
 };
 
-it('a new process waits until an API server that has just started knows its permissions', async () => {
+it('a new process waits while a restarted API server is still loading its permissions', async () => {
   const { world, time } = new World();
   const [server] = world.controlPlane.servers;
   if (!server) throw new RangeError('there is no API server');
@@ -44,30 +44,30 @@ it('a new process waits until an API server that has just started knows its perm
   await time.settled(acquired, 5_000);
 });
 
-it('a new process waits although only one of two API servers has just started', async () => {
+it('a new process retries a 403 if only one of two API servers has just restarted', async () => {
   const { world, time, a } = new World();
   await time.settled(a.shared.counter('x').get());
-  // The other one answers whether it is ready, and all that reads.
+  // The other API server serves the readiness check and all reads.
   for (const _ of [1, 2]) world.injectOnce(on('a', 'create'), FORBIDDEN);
   await time.settled(a.acquire('x'), 1_000);
 });
 
-/** Process `a` has used Leases before. */
+/** Sets up a world in which process `a` has already made successful requests. */
 async function begun(): Promise<World> {
   const { world, time, a } = new World();
   await time.settled(a.shared.latch('open', { count: 1 }).countDown());
   return world;
 }
 
-/** From now on the API server answers it with `fault`. */
+/** Makes the API server respond to all further requests of process `a` with `fault`. */
 async function refusing(fault: Fault) {
   const { world, a } = await begun();
   const stop = world.inject(({ process }) => (process === 'a' ? fault : undefined));
   return { world, a, stop };
 }
 
-describe.each(Object.entries(WAITS))('a wait: %s', (_, begin) => {
-  it('goes on after a restart of the API server, which denies everything at first', async () => {
+describe.each(Object.entries(WAITS))('a waiting call: %s', (_, begin) => {
+  it('survives an API server restart during which all requests are denied', async () => {
     const { world, a, stop } = await refusing(FORBIDDEN);
     const waiting = begin(a);
     await world.time.advance(2 * MINUTE);
@@ -78,7 +78,7 @@ describe.each(Object.entries(WAITS))('a wait: %s', (_, begin) => {
     await world.time.settled(waiting, 20_000);
   });
 
-  it('fails when the permission does not come back', async () => {
+  it('fails with FORBIDDEN if a permission stays revoked for minutes', async () => {
     const { world, a } = await refusing(FORBIDDEN);
     const startedAt = world.time.now;
     const error = await world.time.settled(rejection(begin(a)), 6 * MINUTE);
@@ -86,7 +86,7 @@ describe.each(Object.entries(WAITS))('a wait: %s', (_, begin) => {
     expect(world.time.now - startedAt).toBeGreaterThan(4 * MINUTE);
   });
 
-  it('fails at once where there was no permission', async () => {
+  it('fails immediately if it never had the permission', async () => {
     const { world, time } = new World();
     world.inject(() => FORBIDDEN);
     const error = await time.settled(rejection(begin(world.process('a'))), 1_000);
@@ -96,7 +96,7 @@ describe.each(Object.entries(WAITS))('a wait: %s', (_, begin) => {
   it.each([
     ['whose credentials are refused', UNAUTHORIZED, '401'],
     ['that is unavailable', UNAVAILABLE, '503'],
-  ])('tells within seconds of an API server %s', async (__, fault, status) => {
+  ])('reports within seconds an API server %s', async (__, fault, status) => {
     const { world, a, stop } = await refusing(fault);
     const waiting = begin(a);
     await world.time.advance(3_000);
@@ -111,8 +111,8 @@ describe.each(Object.entries(WAITS))('a wait: %s', (_, begin) => {
   });
 });
 
-describe('a trouble', () => {
-  it('is told again when it becomes another one, and not at each retry', async () => {
+describe('an API error', () => {
+  it('is reported again when it changes, but not on each retry', async () => {
     const { world, a, stop } = await refusing(UNAVAILABLE);
     const adding = a.shared.counter('x').add(1);
     await world.time.advance(10_000);
@@ -130,7 +130,7 @@ describe('a trouble', () => {
     await world.time.settled(adding, 5_000);
   });
 
-  it('is told at the end of a run although there was the same one at its beginning', async () => {
+  it('is reported at the end of a job run even if the same error occurred at its start', async () => {
     const { world, time, a } = new World();
     let began = false;
     const job = a.schedules.job('report', { every: '1m', atMost: '50s' });
@@ -149,7 +149,7 @@ describe('a trouble', () => {
   });
 });
 
-describe('who waits already when the credentials end', () => {
+describe('a call that is already waiting when the credentials expire', () => {
   const behind: Record<string, (process: VirtualProcess) => Promise<unknown>> = {
     lock: (process) => process.lock('x').acquire(),
     election: (process) => process.election('led').acquire(),
@@ -162,7 +162,7 @@ describe('who waits already when the credentials end', () => {
     barrier: (process) => process.shared.barrier('phase', { parties: 2 }).arrive(),
   };
 
-  it.each(Object.entries(behind))('is told why within seconds: %s', async (_, wait) => {
+  it.each(Object.entries(behind))('reports the 401 within seconds: %s', async (_, wait) => {
     const { world, time, a, b } = new World();
     await time.settled(b.lock('x').acquire());
     await time.settled(b.election('led').acquire());
@@ -176,8 +176,8 @@ describe('who waits already when the credentials end', () => {
   });
 });
 
-describe('a permission', () => {
-  it('that one of several API servers denies now and then ends no job', async () => {
+describe('a 403 response', () => {
+  it('does not stop a job if it occurs only intermittently', async () => {
     const { world, time, a } = new World();
     let runs = 0;
     const job = a.schedules.job('report', { every: '10s', atMost: '5s' });
@@ -193,7 +193,7 @@ describe('a permission', () => {
     expect(runs).toBeGreaterThan(60);
   });
 
-  it('that was never there is missed at once, whatever else is permitted', async () => {
+  it('fails immediately for a verb that was never allowed, even if other verbs were', async () => {
     const { world, a } = await begun();
     world.inject((request) => (on('a', 'patch')(request) ? FORBIDDEN : undefined));
     await world.time.settled(world.process('b').acquire('x'));
@@ -205,7 +205,7 @@ describe('a permission', () => {
     'leasehold-guard/force: not yours',
     'exceeded quota: leases',
     'admission webhook "labels" denied the request: no label',
-  ])('is not what an admission refuses: %s', async (message) => {
+  ])('fails immediately if it comes from admission control: %s', async (message) => {
     const { world, a } = await refusing({ ...FORBIDDEN, message });
     const error = await world.time.settled(rejection(a.shared.counter('x').add(1)), 1_000);
     expect(error).toMatchObject({ code: 'FORBIDDEN' });
@@ -213,7 +213,7 @@ describe('a permission', () => {
   });
 });
 
-describe('who gives up', () => {
+describe('the error of a call that gives up', () => {
   const calls: Record<string, (process: VirtualProcess, how: WaitOptions) => Promise<unknown>> = {
     lock: (process, how) => process.lock('x').acquire(how),
     'several locks': (process, how) => process.locks.lockAll(['x', 'y']).acquire(how),
@@ -223,13 +223,13 @@ describe('who gives up', () => {
     barrier: (process, how) => process.shared.barrier('x', { parties: 1 }).arrive(how),
   };
 
-  /** The errors from this one down to its first cause. */
+  /** The codes of an error and of its chain of causes. */
   function codes(error: unknown): unknown[] {
     if (!(error instanceof Error)) return [];
     return [(error as { code?: unknown }).code, ...codes(error.cause)];
   }
 
-  it.each(Object.entries(calls))('is told of the last refusal: %s', async (_, call) => {
+  it.each(Object.entries(calls))('has the last API error as a cause: %s', async (_, call) => {
     for (const [fault, code] of [
       [FORBIDDEN, 'FORBIDDEN'],
       [UNAUTHORIZED, 'UNAUTHORIZED'],
@@ -245,7 +245,7 @@ describe('who gives up', () => {
   it.each<[string, (process: VirtualProcess, how: WaitOptions) => Promise<unknown>]>([
     ['somebody else holds the lock', (process, how) => process.lock('x').acquire(how)],
     ['the latch is closed', (process, how) => process.shared.latch('y', { count: 1 }).wait(how)],
-  ])('as %s, is told of no trouble that is over', async (_, wait) => {
+  ])('omits an API error that is already resolved, if it times out because %s', async (_, wait) => {
     const { world, a } = await begun();
     await world.time.settled(world.process('b').acquire('x'));
     const stop = world.inject(({ process }) => (process === 'a' ? UNAVAILABLE : undefined));
@@ -257,7 +257,7 @@ describe('who gives up', () => {
     expect(codes(error)).toEqual(['TIMEOUT']);
   });
 
-  it('as it only tries, is told at once', async () => {
+  it('is an immediate FORBIDDEN for tryAcquire', async () => {
     const { world, a } = await refusing(FORBIDDEN);
     const error = await world.time.settled(rejection(a.lock('x').tryAcquire()), 1_000);
     expect(error).toMatchObject({ code: 'FORBIDDEN' });
@@ -265,8 +265,8 @@ describe('who gives up', () => {
   });
 });
 
-describe('a guard that says later', () => {
-  it('is asked once a second at most by whoever waits for a lock', async () => {
+describe('a write that the guard denies temporarily', () => {
+  it('is retried at most once per second by a lock waiter', async () => {
     const { world, time, a, b } = await locked();
     a.crash();
     const isSettling = ({ process, verb, name }: SentRequest): boolean =>

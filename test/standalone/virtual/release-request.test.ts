@@ -7,7 +7,7 @@ import { World } from './world/world.ts';
 
 const REQUEST = 'release.leasehold.dev/';
 
-/** Reasons in the record, whomever they are for. */
+/** The reasons of all release requests in the record. */
 function requests(world: World): string[] {
   const { annotations = {} } = peek(world, 'x').metadata;
   return Object.entries(annotations).flatMap(([key, text]) =>
@@ -16,7 +16,7 @@ function requests(world: World): string[] {
 }
 
 describe('a request to release a lock', () => {
-  it('is heard once by the holder, which decides, however many ask', async () => {
+  it('notifies the holder once however often it is sent, and does not end the hold', async () => {
     const { world, time, b, c, held } = await locked();
     let heard = 0;
     held.releaseRequested.addEventListener('abort', () => (heard += 1));
@@ -39,7 +39,7 @@ describe('a request to release a lock', () => {
     expect(await time.settled(lock.requestRelease())).toBe(0);
   });
 
-  it('is for those who hold, and ends with their holds', async () => {
+  it('applies only to the current holders, and is removed when they release', async () => {
     const { world, time, b, held, waiting: next } = await contended(1_500);
     await time.settled(b.lock('x').requestRelease({ reason: 'mine' }));
     expect(requests(world)).toEqual(['mine']);
@@ -51,7 +51,7 @@ describe('a request to release a lock', () => {
     await time.settled(granted.release());
   });
 
-  it('lets the lock leave a process whose own callers wait for it', async () => {
+  it('makes the holding process yield to other processes before its own waiting callers', async () => {
     const { world, time, a, b, held } = await locked();
     const order: string[] = [];
     const take = async (process: typeof a, name: string): Promise<void> => {
@@ -70,7 +70,7 @@ describe('a request to release a lock', () => {
     expect(order).toEqual(['b', 'a']);
   });
 
-  it('reaches all readers, and one that begins to listen late', async () => {
+  it('reaches all readers, even those that read the signal only later', async () => {
     const { time, a, b, c } = new World();
     const read = { mode: 'shared' } as const;
     const readers = [
@@ -89,7 +89,7 @@ describe('a request to release a lock', () => {
     await time.settled(Promise.all(readers.map((held) => held.release())));
   });
 
-  it('does not reach whoever held when it was shown and does no more', async () => {
+  it('is not written if the targeted holder has already released the lock', async () => {
     const { world, time, a, b } = new World();
     const { workshop } = tools(world);
     const held = await time.settled(a.acquire('x'));
@@ -102,7 +102,7 @@ describe('a request to release a lock', () => {
     await time.settled(other.release());
   });
 
-  it('is refused with a reason that is too long', async () => {
+  it('is rejected if its reason is too long', async () => {
     const { world, a } = new World();
     const asking = rejection(a.lock('x').requestRelease({ reason: 'x'.repeat(300) }));
     expect(await asking).toMatchObject({ code: 'INVALID_ARGUMENT' });

@@ -10,7 +10,7 @@ import { guardSays, must, on, rejection } from './world/helpers.ts';
 import { peek, present, tools } from './world/tools.ts';
 import { World as AnyWorld } from './world/world.ts';
 
-/** Processes use semaphore `gpu`, and state that it has 2 permits. Somebody on call resizes it. */
+/** A world in which processes declare 2 permits for semaphore `gpu`, and an administrator resizes it. */
 class World extends AnyWorld {
   readonly workshop = tools(this).workshop;
 
@@ -18,7 +18,7 @@ class World extends AnyWorld {
     return this.time.settled(process.locks.semaphore('gpu', 2).acquire({ permits }));
   }
 
-  /** Waits, and tells whether it still does. */
+  /** Starts to acquire a permit. `waits` stays true until the permit is granted. */
   waiter(process: VirtualProcess) {
     const waiting = process.locks.semaphore('gpu', 2).acquire();
     const state = { waiting, waits: true };
@@ -43,8 +43,8 @@ class World extends AnyWorld {
   }
 }
 
-describe('a semaphore that is resized', () => {
-  it('lets waiters in when it grows, by one write of the record', async () => {
+describe('resizing a semaphore', () => {
+  it('admits waiters when it grows, and costs one write', async () => {
     const { world, time, a, b, c, d } = new World();
     await world.acquire(a, 2);
     const waiters = [];
@@ -73,7 +73,7 @@ describe('a semaphore that is resized', () => {
     expect(await world.look()).toMatchObject({ stated: 2, limit: 4 });
   });
 
-  it('takes nothing from those who hold when it shrinks, and lets nobody in until there is room', async () => {
+  it('keeps current holders when it shrinks, and admits no waiter until there is capacity', async () => {
     const { world, time, a, b, c } = new World();
     const [first, second] = [await world.acquire(a), await world.acquire(b)];
     const next = world.waiter(c);
@@ -87,7 +87,7 @@ describe('a semaphore that is resized', () => {
     await time.settled(next.waiting, 50);
   });
 
-  it('lets nobody in with no permits, and stays while nobody is in it', async () => {
+  it('to 0 blocks all callers, and the limit persists without holders', async () => {
     const { world, time, a, b } = new World();
     const held = await world.acquire(a);
     await world.lookAndResize(0);
@@ -100,13 +100,13 @@ describe('a semaphore that is resized', () => {
     const next = world.waiter(b);
     await time.advance(30_000);
     expect(next.waits).toBe(true);
-    // What the record says is what is stated while nobody is in it.
+    // Without any entries, the declared number comes from the resize annotation.
     expect(await world.look()).toMatchObject({ stated: 2, limit: 0 });
     await world.lookAndResize(1);
     await time.settled(next.waiting, 50);
   });
 
-  it('is as its programs state again: the annotation goes, and the Lease if nobody is in it', async () => {
+  it('back to the declared number removes the annotation, and deletes an unused Lease', async () => {
     const { world, time, a } = new World();
     const held = await world.acquire(a);
     await world.lookAndResize(5);
@@ -119,7 +119,7 @@ describe('a semaphore that is resized', () => {
     await world.acquire(a, 2);
   });
 
-  it('can be resized before anybody is in it', async () => {
+  it('works before the semaphore is first used', async () => {
     const { world, time, workshop } = new World();
     expect(await time.settled(findSemaphore(workshop, 'Gpu / EU'))).toBeUndefined();
     const found = must(await time.settled(findSemaphore(workshop, 'Gpu / EU', 2)));
@@ -137,7 +137,7 @@ describe('a semaphore that is resized', () => {
     expect(world.holders(found.name.lease)).toHaveLength(3);
   });
 
-  it('changes nothing where the number is that already, and nothing that others changed meanwhile', async () => {
+  it('writes nothing if the limit is already correct or was changed concurrently', async () => {
     const { world, a } = new World();
     await world.acquire(a);
     const [mine, theirs] = [await world.look(), await world.look()];
@@ -151,7 +151,7 @@ describe('a semaphore that is resized', () => {
     expect(world.annotation).toBe('limit=7 stated=2');
   });
 
-  it('goes on when others come and go, even if the Lease goes with them', async () => {
+  it('succeeds while holders come and go, even if the Lease is deleted meanwhile', async () => {
     const { world, time, a, b } = new World();
     const held = await world.acquire(a);
     const semaphore = await world.look();
@@ -170,7 +170,7 @@ describe('a semaphore that is resized', () => {
   });
 
   it.each(['replace', 'remove', 'create'] as const)(
-    'knows its own %s again whose answer was lost',
+    'recognizes its own %s after the response was lost',
     async (verb) => {
       const { world, a } = new World();
       if (verb === 'replace') await world.acquire(a);
@@ -185,7 +185,7 @@ describe('a semaphore that is resized', () => {
     },
   );
 
-  it('is told what the guard says', async () => {
+  it('fails with FORBIDDEN if the guard denies the write', async () => {
     const { world, time, workshop, a } = new World();
     await world.acquire(a);
     const semaphore = await world.look();
@@ -195,8 +195,8 @@ describe('a semaphore that is resized', () => {
   });
 });
 
-describe('what the programs of a semaphore state', () => {
-  it('is what the living state, where they disagree', async () => {
+describe('the declared number of permits', () => {
+  it('is taken from live processes if the entries disagree', async () => {
     const { world, time, workshop, a, b } = new World();
     await world.acquire(a, 2);
     void rejection(world.waiter(b).waiting);
@@ -213,7 +213,7 @@ describe('what the programs of a semaphore state', () => {
     expect(await world.look()).toMatchObject({ stated: 2 });
   });
 
-  it('overrides a number that was changed for programs of before', async () => {
+  it('overrides a resize that was made for a different declared number', async () => {
     const { world, a } = new World();
     await world.lookAndResize(9, 3);
     await world.acquire(a, 2);
@@ -223,7 +223,7 @@ describe('what the programs of a semaphore state', () => {
     expect(world.annotation).toBe('limit=4 stated=2');
   });
 
-  it('is refused out of range, and of what is no semaphore', async () => {
+  it('is rejected if it is out of range, or if the Lease is not a semaphore', async () => {
     const { world, time, workshop, a } = new World();
     const find = (stated?: number) =>
       time.settled(rejection(findSemaphore(workshop, 'gpu', stated)));

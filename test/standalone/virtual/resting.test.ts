@@ -4,7 +4,7 @@ import { ServerWorld, acquire } from './world/lock-servers.ts';
 import { locked } from './world/locked.ts';
 import { World } from './world/world.ts';
 
-it('a session ends when nobody has needed it for a while, and the next lock has another', async () => {
+it('an idle session is deleted, and the next lock creates a new one', async () => {
   const { world, time, a, held } = await locked();
   await time.advance(10 * MINUTE);
   expect(sessionsIn(world)).toHaveLength(1);
@@ -14,7 +14,7 @@ it('a session ends when nobody has needed it for a while, and the next lock has 
   const from = world.requests.length;
   await time.advance(60 * MINUTE);
   expect(world.requests).toHaveLength(from);
-  // Programs that only wait for a signal rely on it.
+  // One timer remains. It keeps the event loop alive for programs that only wait for a signal.
   expect(a.host.timers).toBe(1);
   const again = await time.settled(a.acquire('x'));
   expect(again.fence).toBeGreaterThan(held.fence);
@@ -36,7 +36,7 @@ const LIVES: Record<string, (world: World) => void> = {
   },
 };
 
-it.each(Object.entries(LIVES))('the session of a process that %s goes on', async (_, begin) => {
+it.each(Object.entries(LIVES))('a process that %s keeps its session', async (_, begin) => {
   const world = new World();
   begin(world);
   await world.time.advance(61 * MINUTE);
@@ -46,7 +46,7 @@ it.each(Object.entries(LIVES))('the session of a process that %s goes on', async
   expect(sessionsIn(world)).toEqual(before);
 });
 
-it('ten thousand clients of lock servers send less than 100 requests a second', async () => {
+it('10,000 lock-server clients would send fewer than 100 API requests per second', async () => {
   const { world, time } = new ServerWorld();
   for (const server of ['one', 'two', 'three']) world.serve(server);
   const held = await time.settled(acquire(world.process('client')));

@@ -10,7 +10,7 @@ import { World } from './world/world.ts';
 const HOURLY: OnceOptions = { cron: '17 * * * *', atMost: '10m', retries: 2, backoff: '10s' };
 const TICK = '00:17:00';
 
-/** A crew whose first runs fail. Notes the number of each try. */
+/** Sets up a job whose first `times` runs fail, and records the number of each try. */
 function failing(times: number) {
   const { crew } = new World();
   const tries: number[] = [];
@@ -21,8 +21,8 @@ function failing(times: number) {
   return { crew, tries, world: crew.world };
 }
 
-describe('a run that fails', () => {
-  it('is tried again after a pause that doubles, with the same tick and a higher fence', async () => {
+describe('a failed job run', () => {
+  it('is retried with exponential backoff, the same tick and a higher fencing token', async () => {
     const { crew, tries } = failing(2);
     for (const name of ['a', 'b', 'c']) crew.hire(name, HOURLY);
     expect(await crew.ticksAfter(UNTIL_FIRST_MS + 5 * MINUTE)).toEqual([TICK, TICK, TICK]);
@@ -39,14 +39,14 @@ describe('a run that fails', () => {
     });
   });
 
-  it('is tried no more often than it may', async () => {
+  it('is retried at most as often as retries allows', async () => {
     const { crew, tries, world } = failing(99);
     for (const name of ['a', 'b']) crew.hire(name, HOURLY);
     await world.time.advance(UNTIL_FIRST_MS + 20 * MINUTE);
     expect(tries).toEqual([1, 2, 3]);
   });
 
-  it('is not tried again once the next tick is due, or atMost is over', async () => {
+  it('is not retried once the next tick is due or atMost has passed', async () => {
     for (const options of [
       { every: '1m', atMost: '10m', retries: 9, backoff: '40s' },
       { every: '1h', atMost: '1m', retries: 9, backoff: '40s' },
@@ -59,7 +59,7 @@ describe('a run that fails', () => {
     }
   });
 
-  it('leaves further tries the time that is left of atMost', async () => {
+  it('is retried with only the remaining time of atMost', async () => {
     const { time, crew } = new World();
     const signalled: number[] = [];
     crew.work = async (_, run) => {
@@ -74,7 +74,7 @@ describe('a run that fails', () => {
     expect(crew.annotation('last')).toMatchObject({ outcome: 'timed-out' });
   });
 
-  it('is not tried again if its program does not ask for that, although others do', async () => {
+  it('is not retried if its own process has no retries configured, even if others do', async () => {
     const { crew, tries, world } = failing(99);
     crew.hire('old', { ...HOURLY, retries: 0 });
     await world.time.advance(UNTIL_FIRST_MS + 1_000);
@@ -84,7 +84,7 @@ describe('a run that fails', () => {
     expect(tries).toEqual([1]);
   });
 
-  it('is not asked about again and again by processes whose clocks are wrong', async () => {
+  it('causes no excessive polling by processes whose clocks are wrong', async () => {
     const { crew, tries, world } = failing(1);
     for (const [index, rate] of [0.9, 1, 1.1].entries()) {
       const how = { rate, skew: (index - 1) * 7 * MINUTE + 400 };
@@ -101,7 +101,7 @@ describe('a run that fails', () => {
     expect(world.requestsOn('report', before).length).toBeLessThan(20);
   });
 
-  it('is tried again by another process if its own was stopped', async () => {
+  it('is retried by another process if its own process was stopped', async () => {
     const { time, crew } = new World();
     crew.work = async (by, run) => {
       if (by !== 'a') return;
@@ -116,7 +116,7 @@ describe('a run that fails', () => {
   });
 
   it.each(['lose-answer', 'lose-request'] as const)(
-    'is tried again once if an answer is lost: %s',
+    'is retried exactly once despite a network fault: %s',
     async (kind) => {
       const { crew, tries, world } = failing(1);
       for (const name of ['a', 'b']) crew.hire(name, HOURLY);
@@ -130,14 +130,14 @@ describe('a run that fails', () => {
   );
 });
 
-describe('a process that dies during a run', () => {
+describe('a job run whose process dies', () => {
   const stuck = (crew: Crew): void => {
     crew.work = async (by) => {
       if (by === 'a') await sleep(crew.world, 5 * MINUTE);
     };
   };
 
-  it('is followed by another one, which tries the same tick again within two ttl', async () => {
+  it('is retried by another process within two TTLs', async () => {
     const { time, crew } = new World();
     stuck(crew);
     const a = crew.hire('a', HOURLY, { ttl: 15 });
@@ -152,7 +152,7 @@ describe('a process that dies during a run', () => {
     expect(crew.annotation('earlier')).toMatchObject({ runs: [{ outcome: 'lost' }] });
   });
 
-  it('is not followed where nobody asks for retries', async () => {
+  it('is not retried if no retries are configured', async () => {
     const { time, crew } = new World();
     stuck(crew);
     const once = { ...HOURLY, retries: 0 };
@@ -163,7 +163,7 @@ describe('a process that dies during a run', () => {
     expect(await crew.ticksAfter(9 * MINUTE)).toEqual([TICK]);
   });
 
-  it('costs the others two reads per ttl until then', async () => {
+  it('is monitored by other processes with at most two reads per TTL', async () => {
     const { world, time, crew } = new World();
     stuck(crew);
     crew.hire('a', HOURLY, { ttl: 15 });
@@ -175,7 +175,7 @@ describe('a process that dies during a run', () => {
     expect(sent.length).toBeLessThanOrEqual(2 * (120 / 15) + 2);
   });
 
-  it('is followed within a ttl if a supervisor has seen the death', async () => {
+  it('is retried within one TTL if a supervisor reports the death', async () => {
     const { world, time } = new SupervisedWorld();
     const ran: string[] = [];
     const job: OnceOptions = { every: '10m', atMost: '10m', retries: 2 };
@@ -192,8 +192,8 @@ describe('a process that dies during a run', () => {
   });
 });
 
-describe('a program that is started on time', () => {
-  it('tries a failed tick again when it is started again, at once, as often as it may', async () => {
+describe('ScheduledJob.tryRun', () => {
+  it('retries a failed tick without backoff on each call, up to the retry limit', async () => {
     const { world, time } = new World();
     const results: unknown[] = [];
     for (const name of ['a', 'b', 'c', 'd']) {
@@ -212,13 +212,13 @@ describe('a program that is started on time', () => {
   });
 });
 
-describe('the options of retries', () => {
+describe('the retry options of a job', () => {
   it.each([
     [{ retries: -1 }, 'retries is a whole number from 0 to 100'],
     [{ retries: 1.5 }, 'retries is a whole number from 0 to 100'],
     [{ retries: 1, backoff: '10m' }, 'before atMost is over'],
     [{ retries: 1, cron: '* * * * *', backoff: '1m' }, 'before the next tick'],
-  ] as const)('are refused if no try could follow: %j', async (options, message) => {
+  ] as const)('are rejected if they are invalid or leave no time for a retry: %j', async (options, message) => {
     const { schedules } = new World().process('a');
     const made = Promise.resolve().then(() => schedules.job('report', { ...HOURLY, ...options }));
     expect(await rejection(made)).toEqual(failure('INVALID_ARGUMENT', message));

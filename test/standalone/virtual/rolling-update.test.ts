@@ -10,7 +10,7 @@ function leaderOf(world: World): string | undefined {
   return leaseOf(world).spec?.holderIdentity?.replace(/_.*/, '');
 }
 
-/** One that stands from now on. */
+/** Creates a candidate that starts campaigning immediately. */
 function standing(world: World, name: string): Candidate {
   const one = candidate(world, name);
   void one.lead().catch(() => undefined);
@@ -27,9 +27,9 @@ describe('a rolling update', () => {
     ['the leader first', ['a', 'b', 'c']],
     ['the leader second', ['b', 'a', 'c']],
     ['the leader last', ['b', 'c', 'a']],
-  ])('that ends %s changes the leader once', async (_, order) => {
+  ])('that stops %s changes the leader only once', async (_, order) => {
     const { world, time } = new World();
-    // The new ones hear of everything later than the old ones, as their machine is busy with them.
+    // New Pods see events later than old ones, because their node is busy starting them.
     let latency = 1;
     world.latency = () => (latency = latency === 1 ? 4 : 1);
     const old = [standing(world, 'a')];
@@ -48,8 +48,8 @@ describe('a rolling update', () => {
   });
 });
 
-describe('a leader that ends', () => {
-  it('is followed within a moment although all others have stood for as long', async () => {
+describe('a leader that shuts down', () => {
+  it('is replaced after about 100 ms if all other candidates are equally old', async () => {
     const { world, time, a, waiting } = await contested(60_000);
     const endedAt = time.now;
     const closing = a.process.close();
@@ -60,7 +60,7 @@ describe('a leader that ends', () => {
     expect(notesOf(leaseOf(world))).toEqual({});
   });
 
-  it('by the signal of its work says so, too', async () => {
+  it('by its abort signal records in the Lease how long it was a candidate', async () => {
     const { world, time, process, election } = alone();
     const stop = new AbortController();
     const running = election.run(({ signal }) => firstAbort(signal), { signal: stop.signal });

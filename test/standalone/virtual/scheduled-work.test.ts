@@ -13,8 +13,8 @@ import { firstAbort } from '../../../src/util/abort.ts';
 const HOURLY: OnceOptions = { cron: '17 * * * *', atMost: '30s' };
 const BUSY: Fault = { kind: 'refuse', status: 429, retryAfter: 60_000 };
 
-describe('a job of several processes', () => {
-  it('is run once at each tick, by one of them', async () => {
+describe('a job shared by several processes', () => {
+  it('runs exactly once per tick', async () => {
     const { crew } = new World();
     for (const name of ['a', 'b', 'c']) crew.hire(name);
     expect(await crew.ticksAfter(UNTIL_FIRST_MS + 4 * MINUTE + 1_000)).toEqual([
@@ -34,7 +34,7 @@ describe('a job of several processes', () => {
     expect(crew.annotation('run')).toBeUndefined();
   });
 
-  it('costs one GET for each that does not run it, two PUTs for who does, and nothing between', async () => {
+  it('costs one GET per process and two PUTs per tick, and no requests between ticks', async () => {
     const { world, time, crew } = new World();
     for (const name of ['a', 'b', 'c']) crew.hire(name);
     await time.advance(UNTIL_FIRST_MS + 10_000);
@@ -44,7 +44,7 @@ describe('a job of several processes', () => {
     await time.advance(20_000);
     const sent = world.requestsOn('report', before).map((request) => request.split(' ')[1]);
     expect(sent.sort()).toEqual(['get', 'get', 'get', 'replace', 'replace']);
-    // Only who has run one has a session.
+    // Only processes that have run the job have a session.
     expect(sessionsIn(world)).toHaveLength(new Set(crew.done.map(({ by }) => by)).size);
   });
 
@@ -61,7 +61,7 @@ describe('a job of several processes', () => {
     );
   });
 
-  it('is run once although their clocks are off, and not before its time by that of the server', async () => {
+  it('runs once per tick, on time by the API server clock, even if their clocks are skewed', async () => {
     const { crew } = new World();
     crew.hire('ahead', EVERY_MINUTE, { skew: 45 * MINUTE });
     crew.hire('right');
@@ -81,7 +81,7 @@ describe('a job of several processes', () => {
     }
   });
 
-  it('follows the clock of the server where that of the only process is wrong', async () => {
+  it('follows the API server clock if the clock of the only process is wrong', async () => {
     for (const skew of [-600, 600]) {
       const { crew } = new World();
       crew.hire('only', EVERY_MINUTE, { skew: skew * MINUTE });
@@ -93,7 +93,7 @@ describe('a job of several processes', () => {
     }
   });
 
-  it('is run on time after the clocks of all were set', async () => {
+  it('runs on time after the clocks of all processes have jumped', async () => {
     for (const set of [-20 * MINUTE, 20 * MINUTE]) {
       const { time, crew } = new World();
       const processes = ['a', 'b'].map((name) => crew.hire(name));
@@ -103,14 +103,14 @@ describe('a job of several processes', () => {
     }
   });
 
-  it('is run on time after its machine has stood still, clocks and all', async () => {
+  it('runs on time after the machine was suspended together with its clocks', async () => {
     const { world, crew, a } = await hired(1_000, { cron: '30 * * * *', atMost: '30s' });
-    // The clock was set right afterwards.
+    // Simulate the clock correction after the suspension.
     for (const machine of [a.host, ...world.controlPlane.servers]) machine.skew = 5 * MINUTE;
     expect(await crew.ticksAfter(UNTIL_FIRST_MS + 8 * MINUTE)).toEqual(['00:30:00']);
   });
 
-  it('costs a request a minute at most while its clock is set again and again', async () => {
+  it('costs at most one request per minute while the clock keeps jumping', async () => {
     const { world, time, a } = await hired(1_000, { cron: '0 * * * *', atMost: '30s' });
     const before = world.requests.length;
     for (let set = 0; set < 60; set += 1) {
@@ -120,7 +120,7 @@ describe('a job of several processes', () => {
     expect(world.requestsOn('report', before).length).toBeLessThanOrEqual(5);
   });
 
-  it('is run by others after one has died in the midst of a run, and that tick not again', async () => {
+  it('continues in other processes after one dies during a run, without repeating that tick', async () => {
     const { world, time, crew } = new World();
     const a = crew.hire('a');
     crew.work = (by) => (by === 'a' ? sleep(world, 20_000) : undefined);
@@ -132,7 +132,7 @@ describe('a job of several processes', () => {
     expect(crew.annotation('last')).toMatchObject({ outcome: 'done' });
   });
 
-  it('is run by others at the next tick if a supervisor has seen the death, however soon that is', async () => {
+  it('continues at the very next tick if a supervisor reports the death of the running process', async () => {
     const { world, time } = new SupervisedWorld();
     const often: OnceOptions = { every: '10s', atMost: '5m' };
     const ran: string[] = [];
@@ -150,7 +150,7 @@ describe('a job of several processes', () => {
     expect(ran).toEqual(['a 16:50', 'b 17:00', 'b 17:10']);
   });
 
-  it('says that the run of one that has died was lost, while the next one runs', async () => {
+  it('records the run of a dead process as lost when the next run starts', async () => {
     const { world, time, crew } = new World();
     const a = crew.hire('a');
     crew.work = () => sleep(world, 20_000);
@@ -165,7 +165,7 @@ describe('a job of several processes', () => {
     });
   });
 
-  it('leaves ticks out while a run goes on, and says so', async () => {
+  it('skips and reports ticks that are due while a run is in progress', async () => {
     const { world, crew } = new World();
     crew.work = () => sleep(world, 2.5 * MINUTE);
     const long: OnceOptions = { every: '1m', atMost: '10m' };
@@ -180,12 +180,12 @@ describe('a job of several processes', () => {
     );
   });
 
-  it('does not begin sooner than atLeast after the last one began', async () => {
+  it('does not start a run sooner than atLeast after the start of the previous one', async () => {
     const { world, time, crew } = new World();
     const spaced: OnceOptions = { every: '1m', atMost: '30s', atLeast: '50s' };
     crew.hire('a', spaced);
     crew.hire('b', spaced);
-    // The first tick is run half a minute late.
+    // Delay the first tick by half a minute.
     const stop = world.injectEach(
       (request) => request.name === 'report' && time.now > 1_000_000 + UNTIL_FIRST_MS - 5,
       { kind: 'lose-request', after: 1_000 },
@@ -197,11 +197,11 @@ describe('a job of several processes', () => {
     expect((second ?? 0) - (first ?? 0)).toBeGreaterThanOrEqual(50_000 - 100);
   });
 
-  it('does not ask again and again whether it is time, where the clock is wrong', async () => {
+  it('does not poll excessively while it waits for atLeast with a skewed clock', async () => {
     const { world, time, crew } = new World();
     const a = crew.hire('a', { every: '1m', atMost: '30s', atLeast: '50s' });
     a.host.skew = -3_300;
-    // The first tick is run half a minute late.
+    // Delay the first tick by half a minute.
     await time.advance(UNTIL_FIRST_MS - 5);
     const stop = world.injectEach(({ name }) => name === 'report', {
       kind: 'lose-request',
@@ -216,7 +216,7 @@ describe('a job of several processes', () => {
 });
 
 describe('missed ticks', () => {
-  it('are left out', async () => {
+  it('are skipped by default', async () => {
     const seldom: OnceOptions = { every: '5m', atMost: '30s' };
     const { time, crew, a } = await hired(UNTIL_FIRST_MS + 3 * MINUTE + 1_000, seldom);
     await time.settled(a.close());
@@ -227,7 +227,7 @@ describe('missed ticks', () => {
     expect(b.eventsOf('tick-missed')).toEqual([]);
   });
 
-  it('are none if somebody comes within a minute, as when all are replaced', async () => {
+  it('still run if a process starts within a minute, as in a redeployment', async () => {
     const { time, crew, a } = await hired(UNTIL_FIRST_MS - 1_000, HOURLY);
     await time.settled(a.close());
     await time.advance(30_000);
@@ -236,7 +236,7 @@ describe('missed ticks', () => {
     expect(await crew.ticksAfter(1_000)).toEqual(['00:17:00']);
   });
 
-  it('are caught up by the last of them, if that is wanted', async () => {
+  it('are caught up with a single run of the latest one if catchUp is last', async () => {
     const last: OnceOptions = { ...EVERY_MINUTE, catchUp: 'last' };
     const { time, crew, a } = await hired(UNTIL_FIRST_MS + 1_000, last);
     await time.settled(a.close());
@@ -246,7 +246,7 @@ describe('missed ticks', () => {
     expect(await crew.ticksAfter(5_000)).toEqual(['00:17:00', '00:27:00']);
   });
 
-  it('of a run that takes long are run when it is over', async () => {
+  it('during a long run are caught up when it ends if catchUp is last', async () => {
     const { world, crew } = new World();
     crew.work = async () => {
       if (crew.done.length === 1) await sleep(world, 2.5 * MINUTE);
@@ -260,12 +260,12 @@ describe('missed ticks', () => {
     ]);
   });
 
-  it('of a schedule that is new are none', async () => {
+  it('are not caught up from before the schedule was created', async () => {
     const { crew } = await hired(UNTIL_FIRST_MS - 1_000, { ...EVERY_MINUTE, catchUp: 'last' });
     expect(crew.ticks).toEqual([]);
   });
 
-  it('are those at which nobody could reach the API server for a minute', async () => {
+  it('are reported if the API server was unreachable for over a minute', async () => {
     const { world, crew, a } = await hired(UNTIL_FIRST_MS - 1_000, HOURLY);
     await world.outage(a, 2 * MINUTE);
     expect(await crew.ticksAfter(MINUTE)).toEqual([]);
@@ -273,9 +273,9 @@ describe('missed ticks', () => {
   });
 });
 
-describe('an outage between the look at a tick and its begin', () => {
+describe('an outage between reading the schedule and starting a run', () => {
   it.each(['lose-request', 'lose-answer'] as const)(
-    'that costs the session does not cost the tick: %s',
+    'does not skip the tick, even if the session expires: %s',
     async (kind) => {
       const { world, time, crew, a } = await hired(UNTIL_FIRST_MS + MINUTE - 1_000);
       expect(sessionsIn(world)).toHaveLength(1);
@@ -289,7 +289,7 @@ describe('an outage between the look at a tick and its begin', () => {
     },
   );
 
-  it('of more than a minute makes it a missed one', async () => {
+  it('makes the tick a missed one if it lasts over a minute', async () => {
     const { world, time, crew } = new World();
     const a = crew.hire('a', HOURLY);
     const stop = world.injectEach(on('a', 'replace', 'report'), { kind: 'refuse', status: 429 });
@@ -300,8 +300,8 @@ describe('an outage between the look at a tick and its begin', () => {
   });
 });
 
-describe('a process that stood still while others ran the job', () => {
-  it('does not say that ticks were missed', async () => {
+describe('a process that was paused while others ran the job', () => {
+  it('does not report missed ticks', async () => {
     const { world, time, crew } = new World();
     const a = crew.hire('a', HOURLY);
     crew.hire('b', HOURLY);
@@ -313,7 +313,7 @@ describe('a process that stood still while others ran the job', () => {
   });
 });
 
-describe('work', () => {
+describe('the work of a job', () => {
   it.each([
     ['a long text', `no paper ${'!'.repeat(2_000)}`, `no paper ${'!'.repeat(503)}`],
     ['nothing', undefined, 'undefined'],
@@ -331,7 +331,7 @@ describe('work', () => {
       'cannot be told',
     ],
     ['an error whose message is no text', Object.assign(new Error(), { message: 7 }), '7'],
-  ])('that throws %s has failed, and the next tick comes', async (_, thrown, message) => {
+  ])('that throws %s is recorded as failed, and the next tick still runs', async (_, thrown, message) => {
     const { crew } = new World();
     crew.work = () => {
       throw thrown;
@@ -350,7 +350,7 @@ describe('work', () => {
     expect(a.eventsOf('run-failed')).toHaveLength(2);
   });
 
-  it('is told to stop after atMost, and recorded as timed out when it does', async () => {
+  it('is aborted after atMost, and recorded as timed out', async () => {
     const { time, crew } = new World();
     crew.work = async (_, run) => {
       await firstAbort(run.signal);
@@ -365,7 +365,7 @@ describe('work', () => {
     expect(crew.annotation('last')).toMatchObject({ outcome: 'timed-out' });
   });
 
-  it('that does not stop then is left to itself', async () => {
+  it('that ignores its timeout does not block the next tick', async () => {
     const { crew } = new World();
     crew.work = () => new Promise(() => undefined);
     crew.hire('a');
@@ -376,7 +376,7 @@ describe('work', () => {
     expect(crew.annotation('last')).toMatchObject({ outcome: 'timed-out' });
   });
 
-  it('is told when the client is closed, and its end is written down before', async () => {
+  it('is aborted on close, and its outcome is stored before close resolves', async () => {
     const { world, time, crew } = new World();
     crew.work = async (_, run) => {
       await firstAbort(run.signal);
@@ -390,7 +390,7 @@ describe('work', () => {
     expect(sessionsIn(world)).toEqual([]);
   });
 
-  it('does not keep a client from closing for as long as a busy server wants to be left alone', async () => {
+  it('does not delay close for a long Retry-After when its outcome cannot be stored', async () => {
     const { world, time, crew } = new World();
     crew.work = () => world.injectOnce(on('a', 'replace', 'report'), BUSY);
     const a = crew.hire('a');
@@ -399,7 +399,7 @@ describe('work', () => {
     expect(a.eventsOf('run-ended')).toMatchObject([{ outcome: 'done', confirmed: false }]);
   });
 
-  it('may close its own client, also in answer to its signal', async () => {
+  it('can close its own client from an abort listener', async () => {
     const { time, crew } = new World();
     const a: VirtualProcess = crew.hire('a');
     const ended: string[] = [];
@@ -416,7 +416,7 @@ describe('work', () => {
     expect(crew.annotation('last')).toMatchObject({ outcome: 'stopped' });
   });
 
-  it('that closes another client is still waited for by its own', async () => {
+  it('is still awaited by its own client after it has closed another client', async () => {
     const { world, time, crew } = new World();
     const other = world.process('other');
     const a = crew.hire('a');
@@ -430,7 +430,7 @@ describe('work', () => {
     expect(crew.ticks).toEqual(['00:17:00']);
   });
 
-  it('closes its own client at once', async () => {
+  it('can close its own client as its first action', async () => {
     const { world, time, crew } = new World();
     const a: VirtualProcess = crew.hire('a');
     crew.work = () => a.close();
@@ -440,7 +440,7 @@ describe('work', () => {
     expect(world.store.names()).toEqual(['report']);
   });
 
-  it('of a process that stood still is not relied on any more, and another runs the next tick', async () => {
+  it('becomes invalid during a long process pause, and another process runs the next tick', async () => {
     const { time, crew } = new World();
     const runs: ScheduledRun[] = [];
     crew.work = async (by, run) => {
@@ -464,7 +464,7 @@ describe('work', () => {
   });
 });
 
-describe('a request whose answer is lost', () => {
+describe('a schedule write that fails or loses its response', () => {
   const faults: [string, Fault][] = [
     ['never arrived', { kind: 'lose-request', after: 1_000 }],
     ['was done', { kind: 'lose-answer', after: 1_000 }],
@@ -474,7 +474,7 @@ describe('a request whose answer is lost', () => {
     ['failed after it was done', { kind: 'fail', status: 504, done: true }],
   ];
 
-  it.each(faults)('lets the run begin once: it %s', async (_, fault) => {
+  it.each(faults)('starts the run exactly once if the write %s', async (_, fault) => {
     const { world, crew } = new World();
     crew.hire('a');
     world.injectOnce(on('a', 'replace', 'report'), fault);
@@ -487,7 +487,7 @@ describe('a request whose answer is lost', () => {
     ['never arrived', { kind: 'lose-request', after: 5_000 }],
     ['was done', { kind: 'lose-answer', after: 5_000 }],
     ['was to be sent later', { kind: 'refuse', status: 429, retryAfter: 5_000 }],
-  ] as const)('leaves a short run all of its time: it %s', async (_, fault) => {
+  ] as const)('leaves a short run its full atMost if the write %s', async (_, fault) => {
     const { world, time, crew } = new World();
     const wasValid: boolean[] = [];
     crew.work = async (_by, run) => {
@@ -501,7 +501,7 @@ describe('a request whose answer is lost', () => {
     expect(crew.annotation('last')).toMatchObject({ outcome: 'done' });
   });
 
-  it('lets no run begin that others have seen for as long as it may last', async () => {
+  it('does not start a run whose entry has already been visible for longer than atMost', async () => {
     const { world, time, crew } = new World();
     const attempts: unknown[] = [];
     crew.work = () => attempts.push(crew.annotation('run')?.attempt);
@@ -514,7 +514,7 @@ describe('a request whose answer is lost', () => {
     expect(attempts).not.toContain(seen);
   });
 
-  it.each(faults)('lets its end be written down: it %s', async (_, fault) => {
+  it.each(faults)('still stores the outcome of the run if the write %s', async (_, fault) => {
     const { world, time, crew } = new World();
     crew.work = () => {
       world.injectOnce(on('a', 'replace', 'report'), fault);
@@ -530,7 +530,7 @@ describe('a request whose answer is lost', () => {
   it.each([
     ['is done long after', { kind: 'late', after: 1_000, lands: 5_000 }],
     ['was done', { kind: 'lose-answer', after: 1_000 }],
-  ] as const)('takes a run back that was given up in doubt: it %s', async (_, fault) => {
+  ] as const)('rolls back the run of an aborted job if the write %s', async (_, fault) => {
     const { world, time, crew, a } = new World();
     const stopping = new AbortController();
     const job = a.schedules.job('report', EVERY_MINUTE);
@@ -540,14 +540,14 @@ describe('a request whose answer is lost', () => {
     await time.settled(life);
     crew.hire('b');
     await time.advance(MINUTE);
-    // Nobody has run it: it is for those who come.
+    // Process a never ran the tick, so the next process runs it.
     expect(crew.done.map(({ by, tick }) => `${by} ${tick}`)).toEqual(['b 00:17:00', 'b 00:18:00']);
     await time.settled(a.close());
     expect(a.host.timers).toBe(0);
     expect(sessionsIn(world).filter((name) => name.startsWith('a-'))).toEqual([]);
   });
 
-  it('does not keep a client from closing for as long as a busy server wants to be left alone', async () => {
+  it('does not delay close for a long Retry-After during the rollback', async () => {
     const { world, time, crew, a } = await hired(UNTIL_FIRST_MS - 1_000);
     world.injectOnce(on('a', 'replace', 'report'), { kind: 'lose-answer', after: 1_500 });
     await time.advance(2_000);
@@ -559,8 +559,8 @@ describe('a request whose answer is lost', () => {
   });
 });
 
-describe('a schedule', () => {
-  it('keeps what others have put on its Lease', async () => {
+describe('the Lease of a job', () => {
+  it('keeps labels that others have added', async () => {
     const { world, crew } = new World();
     crew.work = () => {
       const lease = must(world.store.peek('report'));
@@ -573,7 +573,7 @@ describe('a schedule', () => {
     expect(crew.annotation('run')).toBeUndefined();
   });
 
-  it('that somebody deletes is made again', async () => {
+  it('is recreated after it is deleted', async () => {
     const { world, crew } = new World();
     crew.work = () => {
       if (crew.done.length === 1) world.store.removeByHand('report');
@@ -582,7 +582,7 @@ describe('a schedule', () => {
     expect(await crew.ticksAfter(UNTIL_FIRST_MS + 2 * MINUTE + 1_000)).toHaveLength(3);
   });
 
-  it('is not kept from running by a run that somebody has brought back', async () => {
+  it('does not block the job when an old run entry is restored', async () => {
     const { world, time, crew } = new World();
     let brought = {};
     crew.work = () => {
@@ -598,7 +598,7 @@ describe('a schedule', () => {
     expect(a.alive).toBe(true);
   });
 
-  it('is run on when its record names a run of a living process that does not do it any more', async () => {
+  it('does not block the job when it lists a run that a live process is no longer executing', async () => {
     const { world, time, crew, a } = new World();
     const stopping = new AbortController();
     let brought = {};
@@ -626,7 +626,7 @@ describe('a schedule', () => {
       { 'schedule.leasehold.dev/plan': '{}', 'schedule.leasehold.dev/last': 'never' },
       'UNREADABLE_RECORD',
     ],
-  ])('is left alone when it is %s', async (_, labels, annotations, code) => {
+  ])('is left unchanged if it is %s', async (_, labels, annotations, code) => {
     const { world, time } = new World();
     world.store.create({ metadata: { name: 'report', labels, annotations }, spec: {} });
     const job = world.process('a').schedules.job('report', EVERY_MINUTE);
@@ -635,7 +635,7 @@ describe('a schedule', () => {
     expect(world.requestsOn('report')).toEqual(['a get']);
   });
 
-  it('of a newer version is left to those who know it', async () => {
+  it('is not used to start runs if it has a newer format version', async () => {
     const { world, crew } = new World();
     const labels = { 'leasehold.dev/role': 'state' };
     const annotations = { 'schedule.leasehold.dev/plan': '{"v":2}' };
@@ -645,7 +645,7 @@ describe('a schedule', () => {
   });
 });
 
-describe('a program that is started on time', () => {
+describe('ScheduledJob.tryRun', () => {
   const start = (crew: Crew, name: string) => {
     const job = crew.world.process(name).schedules.job('report', EVERY_MINUTE);
     return job.tryRun((run) => {
@@ -654,7 +654,7 @@ describe('a program that is started on time', () => {
     });
   };
 
-  it('runs the tick that was due last, if nobody has', async () => {
+  it('runs the latest due tick, unless another process already has', async () => {
     const { time, crew } = new World();
     const results = await time.settled(
       Promise.all(['a', 'b', 'c'].map((name) => start(crew, name))),
@@ -667,7 +667,7 @@ describe('a program that is started on time', () => {
     expect(await time.settled(start(crew, 'd'))).toMatchObject({ value: 'd' });
   });
 
-  it('fails as its work does', async () => {
+  it('rejects with the error of the work', async () => {
     const { time, a } = new World();
     const job = a.schedules.job('report', EVERY_MINUTE);
     const broken = new Error('no paper');
@@ -679,14 +679,14 @@ describe('a program that is started on time', () => {
     expect(await time.settled(again)).toBeUndefined();
   });
 
-  it('fails when its work takes too long', async () => {
+  it('rejects with TIMEOUT if the work takes too long', async () => {
     const { time, a } = new World();
     const job = a.schedules.job('report', EVERY_MINUTE);
     const running = job.tryRun(() => new Promise(() => undefined));
     expect(await time.settled(rejection(running))).toMatchObject({ code: 'TIMEOUT' });
   });
 
-  it('runs the tick that was due by the clock of the server where the own one is wrong', async () => {
+  it('picks the tick by the API server clock if the local clock is wrong', async () => {
     for (const skew of [-30, 30]) {
       const { world, time, crew } = new World();
       await time.settled(start(crew, 'before'));
@@ -699,7 +699,7 @@ describe('a program that is started on time', () => {
     }
   });
 
-  it('gives up when it is told to', async () => {
+  it('rejects with ABORTED on abort and with CLOSED on close', async () => {
     const { time, a } = new World();
     a.host.cut = true;
     const stopping = new AbortController();

@@ -9,7 +9,7 @@ const gpu = (process: VirtualProcess, permits = 3): Semaphore =>
   process.locks.semaphore('gpu', permits);
 
 describe('a semaphore', () => {
-  it('is held by so many, each for two writes', async () => {
+  it('admits as many holders as it has permits', async () => {
     const { world, time, d } = new World();
     const processes = ['a', 'b', 'c'].map((name) => world.process(name));
     const held = [];
@@ -24,7 +24,7 @@ describe('a semaphore', () => {
     expect(world.store.peek('gpu')).toBeUndefined();
   });
 
-  it('loses no hold by another one that gets no watch, of which a process has a hundred', async () => {
+  it('keeps its watch open when a second local hold exceeds the limit of 100 watches', async () => {
     const { time, store, a } = new World();
     for (let lock = 0; lock < 99; lock += 1) await time.settled(a.acquire(`lock-${String(lock)}`));
     const first = await time.settled(gpu(a).acquire());
@@ -36,7 +36,7 @@ describe('a semaphore', () => {
     expect([first.valid, second.valid]).toEqual([false, false]);
   });
 
-  it('does not let those who want few pass whoever wants many', async () => {
+  it('does not let small requests overtake a large one', async () => {
     const { time, a, b, c } = new World();
     const first = await time.settled(gpu(a).acquire({ permits: 2 }));
     const many = gpu(b).acquire({ permits: 3 });
@@ -54,13 +54,13 @@ describe('a semaphore', () => {
     await time.settled(few, 50);
   });
 
-  it('does not let who has held it for a while pass those who came since', async () => {
+  it('does not let a current holder overtake waiters when it acquires again', async () => {
     const { world, time, a, b, c } = new World();
     const two = await time.settled(gpu(a).acquire({ permits: 2 }));
     const one = await time.settled(gpu(b).acquire());
     const many = gpu(c).acquire({ permits: 3 });
     await time.advance(100);
-    // Its last look at the record was before the one that waits.
+    // Process a last read the record before c joined the queue.
     const few = gpu(a).acquire();
     await time.advance(100);
     expect(world.queue('gpu')).toHaveLength(2);
@@ -72,7 +72,7 @@ describe('a semaphore', () => {
     await time.settled(few, 50);
   });
 
-  it('is taken several times by one process, and given back by all of it', async () => {
+  it('can be acquired and released several times by one process', async () => {
     const { world, time, a } = new World();
     const held = await time.settled(Promise.all([1, 2, 3].map(() => gpu(a).acquire())));
     expect(world.holders('gpu')).toHaveLength(3);
@@ -84,7 +84,7 @@ describe('a semaphore', () => {
     await world.closeAll(a);
   });
 
-  it('is never taken to those who try at the same moment, as long as there are permits for all', async () => {
+  it('grants all concurrent tryAcquire calls if there are enough permits', async () => {
     const { world, time } = new World();
     const processes = Array.from({ length: 12 }, (_, index) => world.process(`p${String(index)}`));
     const tries = processes.flatMap((process) => [
@@ -98,13 +98,13 @@ describe('a semaphore', () => {
     expect(world.store.peek('gpu')).toBeUndefined();
   });
 
-  it('is not taken because others of the process are on their way in', async () => {
+  it('grants a tryAcquire while other calls of the same process are still acquiring', async () => {
     const { time, a } = new World();
     const acquiring = [gpu(a).acquire(), gpu(a).acquire()];
     const tried = await time.settled(gpu(a).tryAcquire());
     expect(tried?.valid).toBe(true);
     await time.settled(Promise.all(acquiring));
-    // Of those who wait, nobody is passed.
+    // tryAcquire must not overtake a waiter.
     const waiting = gpu(a).acquire({ permits: 2 });
     await time.advance(100);
     await time.settled(tried?.release() ?? Promise.resolve());
@@ -113,21 +113,21 @@ describe('a semaphore', () => {
     await time.settled(waiting);
   });
 
-  it('asks once after a process that holds them all', async () => {
+  it('reads the session only once if one process holds all permits', async () => {
     const { world, time, a, b } = new World();
     await time.settled(Promise.all([1, 2, 3].map(() => gpu(a).acquire())));
     expect(await time.settled(gpu(b).tryAcquire())).toBeUndefined();
     expect(world.requestsOn(sessionOf(world, 'a').metadata.name)).toEqual(['a create', 'b get']);
   });
 
-  it('tells a refusal of what it tries, and not that there are no permits', async () => {
+  it('fails tryAcquire with FORBIDDEN instead of reporting that no permit is free', async () => {
     const { world, time, a, b } = new World();
     await time.settled(gpu(a).acquire());
     world.injectEach(on('b', 'replace', 'gpu'), FORBIDDEN);
     expect(await rejection(time.settled(gpu(b).tryAcquire()))).toMatchObject({ code: 'FORBIDDEN' });
   });
 
-  it('recovers the permits of the dead while others come and go', async () => {
+  it('recovers the permits of a dead process while other holders come and go', async () => {
     const { world, time } = new World();
     const [dead, b, c] = [world.process('dead'), world.process('b'), world.process('c')];
     await time.settled(gpu(dead).acquire({ permits: 2 }));
@@ -144,7 +144,7 @@ describe('a semaphore', () => {
     expect(world.holders('gpu')).toEqual([]);
   });
 
-  it('is closed inside of its own run, and with a try on its way, and leaves nothing behind', async () => {
+  it('leaves no Lease if the client closes inside run or during a tryAcquire', async () => {
     const { world, time, a, b } = new World();
     await time.settled(
       gpu(a).run(() => a.close()),
@@ -160,7 +160,7 @@ describe('a semaphore', () => {
     expect(world.store.names()).toEqual([]);
   });
 
-  it('is not watched any more when nobody has used it for a while', async () => {
+  it('is no longer watched after it has been idle for a while', async () => {
     const { world, time, a } = new World();
     const held = await time.settled(gpu(a).acquire());
     await time.advance(2_000);
@@ -168,13 +168,13 @@ describe('a semaphore', () => {
     await time.advance(6_000);
     const before = world.requests.length;
     await world.passOn(gpu(a).acquire());
-    // Nothing was known of it: its CREATE came first.
+    // No state was cached any more, so the first request is a CREATE.
     expect(world.requestsOn('gpu', before)).toEqual(['a create', 'a remove']);
     await time.settled(a.close());
     expect(a.host.timers).toBe(0);
   });
 
-  it('tells two programs that they do not agree, and waits for one that is gone', async () => {
+  it('fails with PERMITS_DISAGREE while a live holder declares another number, but waits for a dead one', async () => {
     const { world, time, a, b } = new World();
     await time.settled(gpu(a).acquire());
     const refused = { code: 'PERMITS_DISAGREE' };
@@ -188,7 +188,7 @@ describe('a semaphore', () => {
     expect(held.valid).toBe(true);
   });
 
-  it('has as many permits as the record says where that was changed', async () => {
+  it('uses the limit from the resize annotation', async () => {
     const { world, time, a, b, c } = new World();
     const first = await time.settled(gpu(a).acquire({ permits: 3 }));
     const second = gpu(b).acquire({ permits: 2 });
@@ -203,7 +203,7 @@ describe('a semaphore', () => {
     expect(await time.settled(gpu(c).tryAcquire())).toBeUndefined();
     expect(held.valid).toBe(true);
     await time.settled(held.release());
-    // What was said of it stays, with nobody in it.
+    // The Lease and its resize annotation are kept even without holders.
     expect(world.holders('gpu')).toEqual([]);
     expect(world.store.peek('gpu')).toBeDefined();
     await world.passOn(gpu(c).acquire(), 1_000);
@@ -211,7 +211,7 @@ describe('a semaphore', () => {
     expect(await time.settled(gpu(c).tryAcquire())).toBeUndefined();
   });
 
-  it('refuses what it cannot have', async () => {
+  it('rejects a request for an invalid number of permits', async () => {
     const { world, a } = new World();
     for (const permits of [0, -1, 1.5, 4, Number.NaN]) {
       await expect(gpu(a).acquire({ permits })).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
@@ -219,7 +219,7 @@ describe('a semaphore', () => {
     expect(world.requests).toEqual([]);
   });
 
-  it('has a number of permits', async () => {
+  it('rejects an invalid total number of permits', async () => {
     await using cluster = new TestCluster();
     const { leasehold } = cluster.process('a');
     for (const permits of [0, 1.5, 1_000_001]) {

@@ -5,13 +5,13 @@ import { FORBIDDEN, TTL, on, rejection, sleep, must } from './world/helpers.ts';
 import { World } from './world/world.ts';
 import { firstAbort } from '../../../src/util/abort.ts';
 
-/** Who works on which shard, as the works themselves say. */
+/** Tracks which process works on which shard, as reported by the work callbacks. */
 class Floor {
   readonly world: World;
   readonly count: number;
-  /** By shard: the processes that work on it now. */
+  /** For each shard, the processes that are currently working on it. */
   readonly working = new Map<number, Set<string>>();
-  /** By shard: since when nobody works on it, and the longest that this ever was. */
+  /** For each shard, when its work last stopped. `longestIdle` is the longest gap seen. */
   readonly #idleSince = new Map<number, number>();
   longestIdle = 0;
   starts = 0;
@@ -24,7 +24,7 @@ class Floor {
     this.count = count;
   }
 
-  /** A process that runs shards, whose works take so long to stop. */
+  /** Starts a process that runs the shards. Its work takes `stopsAfter` ms to stop. */
   enter(name: string, stopsAfter = 20): VirtualProcess {
     const process = this.world.process(name);
     const stop = new AbortController();
@@ -38,13 +38,13 @@ class Floor {
     return process;
   }
 
-  /** Its run is told to end. */
+  /** Aborts the run of a process, and resolves when the run has ended. */
   leave(process: VirtualProcess): Promise<void> {
     this.#stops.get(process)?.abort();
     return this.runs.get(process) ?? Promise.resolve();
   }
 
-  /** How many shards each works on. */
+  /** The number of shards that each process is working on. */
   loads(): Record<string, number> {
     const loads: Record<string, number> = {};
     for (const names of this.working.values()) {
@@ -60,7 +60,7 @@ class Floor {
     );
   }
 
-  /** Fails if a shard has no owner after so many milliseconds. */
+  /** Advances time by `duration` milliseconds, and fails if any shard then has no owner. */
   async expectCompleteAfter(duration: number): Promise<void> {
     await this.world.time.advance(duration);
     expect(this.owners()).not.toContain(undefined);
@@ -86,7 +86,7 @@ class Floor {
     this.died(process, shard);
   }
 
-  /** For one that crashed, whose works do not tell. */
+  /** Records that a process has stopped working on a shard, or on all of them after a crash. */
   died(process: VirtualProcess, shard?: number): void {
     for (const [at, workers] of this.working) {
       if ((shard ?? at) !== at || !workers.delete(process.name)) continue;
@@ -95,7 +95,7 @@ class Floor {
   }
 }
 
-/** Processes that own so many shards, of which `a` is the first one. */
+/** Starts the named processes with `count` shards. `a` is the first process. */
 async function started(count: number, ...names: readonly string[]) {
   const { world, time } = new World();
   const floor = new Floor(world, count);
@@ -105,7 +105,7 @@ async function started(count: number, ...names: readonly string[]) {
 }
 
 describe('shards', () => {
-  it('are all owned by the only member, and each begins once', async () => {
+  it('are all owned by a sole member, and each starts once', async () => {
     const { world, time, floor, a } = await started(10, 'a');
     expect(floor.loads()).toEqual({ a: 10 });
     expect(floor.starts).toBe(10);
@@ -114,14 +114,14 @@ describe('shards', () => {
     await world.closeAll(a);
   });
 
-  it('are spread among those who start together, few of them moved on the way', async () => {
+  it('are spread evenly, without handovers, among members that start together', async () => {
     const { floor } = await started(60, 'a', 'b', 'c');
     for (const load of Object.values(floor.loads())) expect(load).toBeLessThanOrEqual(24);
     expect(Object.keys(floor.loads())).toHaveLength(3);
     expect(floor.starts).toBe(60);
   });
 
-  it('go to who joins by a handover each: no other moves, and none is idle for long', async () => {
+  it('move only to a joining member, each with a short handover', async () => {
     const { floor } = await started(60, 'a', 'b', 'c');
     const before = floor.owners();
     floor.starts = 0;
@@ -131,14 +131,14 @@ describe('shards', () => {
     expect(new Set(moved)).toEqual(new Set(['d']));
     expect(moved.length).toBeGreaterThan(8);
     expect(floor.starts).toBe(moved.length);
-    // What its work took to stop, and a handoff.
+    // The gap is the time that the work takes to stop, plus one lock handoff.
     expect(floor.longestIdle).toBeLessThan(50);
     expect(floor.reasons).toHaveLength(moved.length);
     expect(floor.reasons[0]).toMatchObject({ code: 'ABORTED' });
     expect(String(floor.reasons[0])).toContain('goes to another member');
   });
 
-  it('of one that leaves go to the others by a handover each', async () => {
+  it('of a leaving member move to the others, each with a short handover', async () => {
     const { time, floor, a } = await started(60, 'a', 'b', 'c');
     const before = floor.owners();
     floor.starts = 0;
@@ -151,7 +151,7 @@ describe('shards', () => {
     expect(floor.longestIdle).toBeLessThan(50);
   });
 
-  it('are handed over in a rolling update, none of them idle for long', async () => {
+  it('are handed over without long gaps in a rolling update', async () => {
     const { world, time, floor, members } = await started(40, 'a1', 'b1', 'c1');
     floor.longestIdle = 0;
     for (const name of ['a2', 'b2', 'c2']) {
@@ -169,7 +169,7 @@ describe('shards', () => {
     }
   });
 
-  it('are a thousand on twenty members: evenly, each begun once, and few moved when one goes', async () => {
+  it('are spread evenly at 1,000 shards on 20 members, and few move when a member leaves', async () => {
     const { world, time } = new World();
     const floor = new Floor(world, 1_000);
     const names = Array.from({ length: 20 }, (_, index) => `p${String(index)}`);
@@ -178,7 +178,7 @@ describe('shards', () => {
     expect(floor.starts).toBe(1_000);
     expect(Math.max(...Object.values(floor.loads()))).toBeLessThanOrEqual(60);
     const writes = world.requests.filter(({ verb }) => !['get', 'watch'].includes(verb));
-    // One for each shard, a few for each member, and their heartbeats.
+    // One write for each shard, a few for each member, and the session renewals.
     expect(writes.length).toBeLessThan(1_200);
 
     const before = floor.owners();
@@ -191,7 +191,7 @@ describe('shards', () => {
     expect(floor.longestIdle).toBeLessThan(50);
   });
 
-  it('are all owned soon when others join while the first still begins them', async () => {
+  it('all get an owner quickly if members join while the first one is still starting shards', async () => {
     const { world, time } = new World();
     const floor = new Floor(world, 400);
     floor.enter('a');
@@ -201,13 +201,13 @@ describe('shards', () => {
     expect(Object.keys(floor.loads())).toHaveLength(5);
   });
 
-  it('are given up at once by all who leave at the same time', async () => {
+  it('are released immediately if all members leave at the same time', async () => {
     const { world, time, members } = await started(30, 'a', 'b', 'c');
     await time.settled(Promise.all(members.map((one) => one.close())), 1_000);
     expect(world.store.names()).toEqual([]);
   });
 
-  it('of one that crashed are taken over after its ttl, and no others move', async () => {
+  it('of a crashed member are taken over after its TTL, and no other shards move', async () => {
     const { floor, a } = await started(30, 'a', 'b', 'c');
     const before = floor.owners();
     a.crash();
@@ -218,7 +218,7 @@ describe('shards', () => {
     }
   });
 
-  it('of one that is paused past its ttl are taken over, and it comes back as a new member', async () => {
+  it('of a member that is paused past its TTL are taken over, and it rejoins as a new member', async () => {
     const { floor, a } = await started(30, 'a', 'b', 'c');
     a.host.pause();
     floor.died(a);
@@ -230,7 +230,7 @@ describe('shards', () => {
     expect(floor.reasons).toContainEqual(expect.objectContaining({ code: 'LOST' }));
   });
 
-  it('go on while the answers of a member are lost for a while', async () => {
+  it('all have an owner again after a member has lost responses for a while', async () => {
     const { world, time, floor } = await started(20, 'a', 'b');
     const heal = world.injectEach(
       ({ process, verb }) => process === 'a' && verb !== 'watch' && world.random() < 0.5,
@@ -243,10 +243,10 @@ describe('shards', () => {
     expect(Object.keys(floor.loads()).sort()).toEqual(['a', 'b', 'c']);
   });
 
-  it('goes on in its owner if whoever joined is gone again before it has come for it', async () => {
+  it('stay with their owner if a new member leaves before it takes them over', async () => {
     const { time, floor } = await started(20, 'a');
     const b = floor.enter('b');
-    // A member, and still resting.
+    // Process b is now a member, but still in its startup delay.
     await time.advance(600);
     await time.settled(floor.leave(b), 5_000);
     await time.advance(12_000);
@@ -254,10 +254,10 @@ describe('shards', () => {
     expect(floor.starts).toBe(20);
   });
 
-  it('goes on in its owner for as long as the next one does not come for it, and a while where that leaves', async () => {
+  it('stay with their owner until the next one queues, but for at most 10 s if the owner leaves', async () => {
     const { world, time, floor, a } = await started(8, 'a');
     const b = world.process('b');
-    // Joins as one that runs them, and never does.
+    // Join the group as a shard member that never takes any shard.
     await time.settled(b.groups.group('orders.members').join({ metadata: { shards: 8 } }));
     await time.advance(120_000);
     expect(floor.loads().a).toBe(8);
@@ -271,7 +271,7 @@ describe('shards', () => {
   it.each([
     ['an error', new Error('no such table'), 'no such table'],
     ['what has no text', Object.create(null), 'what was thrown cannot be told'],
-  ])('works again after it has thrown %s, later each time', async (_, thrown, message) => {
+  ])('restart their work with increasing backoff after it throws %s', async (_, thrown, message) => {
     const { time, a } = new World();
     const calls: number[] = [];
     const running = a.shards.shards('orders', { count: 2 }).run(({ shard, signal }) => {
@@ -289,7 +289,7 @@ describe('shards', () => {
     await time.settled(running);
   });
 
-  it('is done when its work returns, and stays its owner’s', async () => {
+  it('stay with their owner and do not restart when their work returns', async () => {
     const { world, time, a, b } = new World();
     let calls = 0;
     const run = (process: VirtualProcess): Promise<void> =>
@@ -303,7 +303,7 @@ describe('shards', () => {
     expect(world.store.names()).toEqual([]);
   });
 
-  it('that was taken by hand is begun again by its owner', async () => {
+  it('restart when their Lease is deleted by hand, but not when the group Lease is', async () => {
     const { world, time, floor } = await started(3, 'a');
     world.store.removeByHand('orders.shard-1');
     await time.advance(3_000);
@@ -315,7 +315,7 @@ describe('shards', () => {
     expect(floor.starts).toBe(4);
   });
 
-  it('wait for those who count them in another way', async () => {
+  it('do not start while an older member uses a different count', async () => {
     const { world, time, floor, a } = await started(6, 'a');
     const begun: number[] = [];
     void world.b.shards.shards('orders', { count: 12 }).run(({ shard, signal }) => {
@@ -330,7 +330,7 @@ describe('shards', () => {
     expect(begun.sort((x, y) => x - y)).toEqual(Array.from({ length: 12 }, (_, shard) => shard));
   });
 
-  it('stop at once where those who count them in another way came first', async () => {
+  it('stop immediately when a member with a different count becomes the oldest', async () => {
     const { world, time, floor, a } = await started(6, 'a');
     const begun: number[] = [];
     void world.b.shards.shards('orders', { count: 2 }).run(({ shard, signal }) => {
@@ -343,12 +343,12 @@ describe('shards', () => {
     expect(Object.keys(floor.loads())).toEqual(['a', 'c']);
     await time.settled(floor.leave(a), 20_000);
     await time.advance(3_000);
-    // Of shards 2 to 5 nobody has another idea; they are none any more.
+    // Shards 2 to 5 stop too, although b does not claim them: they do not exist with the new count.
     expect(floor.loads()).toEqual({});
     expect(begun.sort()).toEqual([0, 1]);
   });
 
-  it('are ended by a close inside of their work', async () => {
+  it('stop when their work closes the client', async () => {
     const { world, time, a } = new World();
     const running = a.shards.shards('orders', { count: 2 }).run(async ({ shard, signal }) => {
       if (shard === 0) await a.close();
@@ -359,7 +359,7 @@ describe('shards', () => {
     expect(world.store.names()).toEqual([]);
   });
 
-  it('cost two writes each and nothing while they are owned, and are begun a hundred in a second', async () => {
+  it('cost two writes each and no requests while owned, and start at 100 per second', async () => {
     const { world, time } = new World();
     const floor = new Floor(world, 300);
     const a = floor.enter('a');
@@ -367,7 +367,7 @@ describe('shards', () => {
     expect(floor.loads().a).toBeLessThan(200);
     await floor.expectCompleteAfter(5_000);
     const idle = (await world.sentWithin(60_000)).filter(({ name }) => !name.startsWith('a-'));
-    // A look at the group a minute.
+    // The only request is one poll of the group per minute.
     expect(idle.map(({ verb, name }) => `${verb} ${name}`)).toEqual(['get orders.members']);
     await time.settled(floor.leave(a), 20_000);
     for (const shard of [0, 150, 299]) {
@@ -379,7 +379,7 @@ describe('shards', () => {
     }
   });
 
-  it('refuses a second run, another count, and a count that is none', async () => {
+  it('reject a second run, a different count, and an invalid count', async () => {
     const { time, a } = new World();
     const shards = a.shards.shards('orders', { count: 2 });
     const running = shards.run(() => undefined);
@@ -392,20 +392,20 @@ describe('shards', () => {
     expect(await rejection(shards.run(() => undefined))).toMatchObject({ code: 'CLOSED' });
   });
 
-  it('have names that are short enough for the longest of theirs', () => {
+  it('reject a name that would make the longest shard name too long', () => {
     const a = new World().process('a');
     expect(() => a.shards.shards('x'.repeat(1_016), { count: 10 })).not.toThrow();
     expect(() => a.shards.shards('y'.repeat(1_016), { count: 11 })).toThrow(/1,?024/);
   });
 
-  it('fails if it may not join', async () => {
+  it('fail with FORBIDDEN if joining the group is denied', async () => {
     const { world, time, a } = new World();
     world.injectEach(({ name }) => name === 'orders.members', FORBIDDEN);
     const running = rejection(a.shards.shards('orders', { count: 2 }).run(() => undefined));
     expect(await time.settled(running)).toMatchObject({ code: 'FORBIDDEN' });
   });
 
-  it('is handed over once although the answer to that was lost', async () => {
+  it('are handed over even if the responses to the handover writes are lost', async () => {
     const { world, floor } = await started(6, 'a');
     const lost = on('a', 'replace');
     world.injectEach((request) => lost(request) && request.name.startsWith('orders.shard-'), {

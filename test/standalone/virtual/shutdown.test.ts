@@ -5,7 +5,7 @@ import { FAILS, endOf, on, sleep } from './world/helpers.ts';
 import { locked } from './world/locked.ts';
 import { World } from './world/world.ts';
 
-/** Work that takes `winding` milliseconds to stop once it is told. */
+/** Work that takes `winding` milliseconds to stop after its signal aborts. */
 function stubborn(world: World, winding: number) {
   return async ({ signal }: { signal: AbortSignal }): Promise<number> => {
     await firstAbort(signal);
@@ -29,7 +29,7 @@ const WORKS: Record<string, Run> = {
 };
 
 describe('closing a client', () => {
-  it('ends, with few requests, although the API server answers reads and fails all writes', async () => {
+  it('finishes with few requests even if the API server fails all writes', async () => {
     const { world, time, a } = await locked();
     world.injectEach(({ verb }) => verb !== 'get' && verb !== 'watch', FAILS);
     const before = world.requests.length;
@@ -37,7 +37,7 @@ describe('closing a client', () => {
     expect(world.requests.length - before).toBeLessThan(200);
   });
 
-  it('leaves no session behind that was being created', async () => {
+  it('deletes a session that was still being created', async () => {
     const { world, time, a } = new World();
     world.injectEach(on('a', 'create'), { kind: 'slow', there: 100, back: 100 });
     const waiting = endOf(a.acquire('x'));
@@ -47,7 +47,7 @@ describe('closing a client', () => {
     expect(world.store.names()).toEqual([]);
   });
 
-  it('waits for seconds at most for the answer to that', async () => {
+  it('waits at most a few seconds for a session that is being created', async () => {
     const { world, time, a } = new World();
     world.inject(() => ({ kind: 'lose-request' }));
     const waiting = endOf(a.acquire('x'));
@@ -56,7 +56,7 @@ describe('closing a client', () => {
     expect(await waiting).toBe('CLOSED');
   });
 
-  it('tells the work of run(), and releases its lock only when that has ended', async () => {
+  it('aborts the work of run(), and releases its lock only after the work has ended', async () => {
     const { world, time, a, b } = new World();
     const working = a.lock('x').run(stubborn(world, 3_000));
     await time.advance(100);
@@ -70,7 +70,7 @@ describe('closing a client', () => {
     await time.settled(held.release());
   });
 
-  it('does not wait for the work that it is called by', async () => {
+  it('does not wait for the work that called close', async () => {
     const { world, time, a } = new World();
     const election = a.election('e');
     const working = a.lock('x').run(async ({ signal }) => {
@@ -82,7 +82,7 @@ describe('closing a client', () => {
     await world.closeAll(a);
   });
 
-  it('keeps the lock of work that has called it until that has ended', async () => {
+  it('keeps the lock of the work that called close until that work has ended', async () => {
     const { world, time, a, b } = new World();
     let endedAt = Number.POSITIVE_INFINITY;
     const working = a.lock('x').run(async () => {
@@ -96,10 +96,10 @@ describe('closing a client', () => {
     expect(world.store.names()).toEqual([]);
   });
 
-  it.each(Object.entries(WORKS))('never waits for itself inside of %s', async (_, run) => {
+  it.each(Object.entries(WORKS))('does not deadlock when called from the work of %s', async (_, run) => {
     const { world, time, a, b } = new World();
     const begun = new Set<string>();
-    // Each closes its own client and the other one, which somebody else closes at the same time.
+    // Each work closes both clients, while the test closes them too.
     const works = [a, b].map((process) =>
       run(process, async () => {
         begun.add(process.name);
@@ -112,12 +112,12 @@ describe('closing a client', () => {
     while (begun.size < 2) await time.advance(1_000);
     const closing = Promise.all([a.close(), b.close()]);
     await time.settled(Promise.all([closing, ...works, ...others]), 20_000);
-    // What stays are the Leases of an election and of a job, which outlive their processes.
+    // Only the Leases of elections and jobs remain, because they outlive their processes.
     expect(world.store.names().filter((name) => !/^(e|job)-/.test(name))).toEqual([]);
     expect([a.host.timers, b.host.timers]).toEqual([0, 0]);
   });
 
-  it.each(Object.entries(WORKS))('nor where %s awaits a listener that does so', async (_, run) => {
+  it.each(Object.entries(WORKS))('does not deadlock when called from an abort listener that the work of %s awaits', async (_, run) => {
     const { time, a } = new World();
     const begun: AbortSignal[] = [];
     const working = run(a, ({ signal }) => {
@@ -132,7 +132,7 @@ describe('closing a client', () => {
   });
 
   it.each(['exclusive', 'shared'] as const)(
-    'never releases a lock (%s) under work that was granted it at that moment',
+    'never releases a lock (%s) while work that was granted it at the same moment is running',
     async (mode) => {
       for (let steps = 0; steps < 15; steps += 1) {
         const { world, time, a, b } = new World();
@@ -157,7 +157,7 @@ describe('closing a client', () => {
     },
   );
 
-  it('does not wait for work that has lost its lock and goes on, inside of other work either', async () => {
+  it('from inside work does not wait for other work that has lost its lock and keeps running', async () => {
     const { world, time, a } = new World();
     void a.lock('x').run(() => new Promise(() => undefined));
     const working = a.lock('y').run(() => sleep(world, 3_000).then(() => a.close()));
@@ -168,7 +168,7 @@ describe('closing a client', () => {
   });
 
   it.each(['several locks', 'a lock in which another is downgraded'])(
-    'does not wait for itself inside of work under %s of which one was lost',
+    'does not deadlock after a lock is lost, when called from work under %s',
     async (kind) => {
       const { world, time, a } = new World();
       const closing = async (): Promise<void> => {
@@ -190,7 +190,7 @@ describe('closing a client', () => {
     },
   );
 
-  it('waits inside of work for other work that closes another client', async () => {
+  it('from inside work waits for other work that is closing another client', async () => {
     const { world, time, a, b } = new World();
     const last = b.lock('z').run(() => sleep(world, 3_000));
     await time.advance(100);
@@ -208,7 +208,7 @@ describe('closing a client', () => {
     await time.settled(Promise.all([last, other, a.close()]));
   });
 
-  it('waits to the end for another client that it closes', async () => {
+  it('from the work of another client waits until it is fully closed', async () => {
     const { world, time, a, b } = new World();
     const working = a.lock('x').run(async () => {
       const other = b.lock('y').run(stubborn(world, 3_000));
@@ -220,7 +220,7 @@ describe('closing a client', () => {
     await time.settled(working, 5_000);
   });
 
-  it('tells all work at once, and does not wait for shards to be handed over before', async () => {
+  it('aborts lock work immediately, without waiting for the handover of shards', async () => {
     const { world, time, a, b } = new World();
     for (const process of [a, b]) {
       const running = process.shards.shards('orders', { count: 4 }).run(async ({ signal }) => {
@@ -236,8 +236,8 @@ describe('closing a client', () => {
   });
 });
 
-describe('ending a campaign that leads', () => {
-  it('by work that closes the client as soon as it begins lets that end first', async () => {
+describe('stopping a leader', () => {
+  it('waits for the work even if the work closes the client as its first action', async () => {
     const { world, time, a, b } = new World();
     let endedAt = Number.POSITIVE_INFINITY;
     const running = a.election('e').run(async () => {
@@ -251,7 +251,7 @@ describe('ending a campaign that leads', () => {
     await time.settled(running);
   });
 
-  it.each(['by its signal', 'by closing the client'])('%s lets the work end first', async (how) => {
+  it.each(['by its signal', 'by closing the client'])('%s lets the work end before the next leader starts', async (how) => {
     const { world, time, a, b } = new World();
     const stop = new AbortController();
     let endedAt = Number.POSITIVE_INFINITY;

@@ -18,8 +18,8 @@ const kinds: [string, Try][] = [
 
 const UNREACHABLE = { code: 'API_UNREACHABLE' };
 
-describe.each(kinds)('a try to have %s', (_, tryAcquire) => {
-  it('is over when its signal aborts, and gives back what it gets afterwards', async () => {
+describe.each(kinds)('tryAcquire of %s', (_, tryAcquire) => {
+  it('rejects immediately on abort, and releases a grant that arrives later', async () => {
     const { world, time, a, b } = new World();
     world.injectOnce(on('a', 'create', 'x'), { kind: 'slow', there: 100, back: 3_000 });
     const stop = new AbortController();
@@ -32,7 +32,7 @@ describe.each(kinds)('a try to have %s', (_, tryAcquire) => {
     await time.settled(b.acquire('x'), 100);
   });
 
-  it('says that the API server cannot be reached, also where there is no session yet', async () => {
+  it('fails with API_UNREACHABLE even if there is no session yet', async () => {
     const { world, time, a } = new World();
     world.inject(() => ({ kind: 'unsent' }));
     const trying = rejection(tryAcquire(a));
@@ -41,7 +41,7 @@ describe.each(kinds)('a try to have %s', (_, tryAcquire) => {
     expect(a.host.timers).toBe(0);
   });
 
-  it('ends with an error where it is free and cannot be had', async () => {
+  it('fails with API_UNREACHABLE if the lock is free but the CREATE fails', async () => {
     const { world, time, a, b } = new World();
     const stop = world.injectEach(on('a', 'create', 'x'), FAILS);
     expect(await time.settled(rejection(tryAcquire(a)), TTL)).toMatchObject(UNREACHABLE);
@@ -49,24 +49,25 @@ describe.each(kinds)('a try to have %s', (_, tryAcquire) => {
     await time.settled(b.acquire('x'), TTL);
   });
 
-  it('leaves its entry to be found dead where the session was lost before the answer came', async () => {
+  it('returns undefined if the session expired before the response, and others can reclaim its entry', async () => {
     const { world, time, a, b } = new World();
-    // So that there is a session.
+    // Create the session first.
     await world.passOn(a.acquire('y'));
     world.injectOnce(on('a', 'create', 'x'), { kind: 'slow', there: 10, back: 10 });
     const trying = tryAcquire(a);
     await time.advance(15);
     await world.standstill(a, 2 * TTL);
     expect(await time.settled(trying, TTL)).toBeUndefined();
-    // The next session begins, and the lost one is left blank: proof at once. Deleted it would be one a ttl later.
+    // Starting a new session revokes the lost one, which proves its death immediately. Deleting it would take one more
+    // TTL.
     await time.settled(a.acquire('y'), TTL);
     await time.advance(TTL / 2);
     await time.settled(b.acquire('x'), 3_000);
   });
 });
 
-describe.each(kinds.slice(1))('a try to have %s beside others', (_, tryAcquire) => {
-  it('ends with an error where there is room and it cannot be had', async () => {
+describe.each(kinds.slice(1))('tryAcquire of %s with existing holders', (_, tryAcquire) => {
+  it('fails with API_UNREACHABLE if there is capacity but the write fails', async () => {
     const { world, time, a, b } = new World();
     const other = await time.settled(tryAcquire(b));
     const stop = world.injectEach(on('a', 'replace', 'x'), FAILS);
@@ -76,7 +77,7 @@ describe.each(kinds.slice(1))('a try to have %s beside others', (_, tryAcquire) 
     await time.settled(b.acquire('x'), TTL);
   });
 
-  it('finds it taken where the guard refuses its write for now', async () => {
+  it('returns undefined if the guard temporarily denies the write', async () => {
     const { world, time, a, b } = new World();
     await time.settled(tryAcquire(b));
     world.injectEach(on('a', 'replace', 'x'), guardSays('settle'));

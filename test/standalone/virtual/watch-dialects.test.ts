@@ -54,7 +54,7 @@ function process(name: string): TestProcess {
   );
 }
 
-/** How long it takes from now on. */
+/** The virtual time, in milliseconds, until the promise resolves. */
 async function timeOf(promise: Promise<unknown>): Promise<number> {
   const from = served.time.now;
   await served.time.settled(promise, 120_000);
@@ -76,11 +76,11 @@ afterEach(() => {
 });
 
 interface Most {
-  /** Milliseconds. */
+  /** The upper bounds for a handover, a notification and the detection of a death, in milliseconds. */
   readonly release: number;
   readonly news: number;
   readonly death: number;
-  /** Requests in a minute, where 20 locks are held and one is waited for. */
+  /** Requests per minute while 20 locks are held and one of them has a waiter. */
   readonly quiet: number;
 }
 
@@ -90,11 +90,11 @@ describe.each<[WatchDialect, Most]>([
   ['full', BY_WATCH],
   ['no-watch-list', BY_WATCH],
   ['no-watch-progress', BY_WATCH],
-  // By reads alone.
+  // The watch delivers nothing, so changes are found only by polling.
   ['held-back', { release: 5_000, news: 5_000, death: 2 * TTL, quiet: 240 }],
-  // Nothing shows those who only look on that their watch is behind, and they read once a minute.
+  // Passive observers cannot tell that their watch is stale, and poll once per minute.
   ['begun', { release: 5_000, news: 60_000, death: 2 * TTL, quiet: 240 }],
-])('where watches are %s', (dialect, most) => {
+])('with watch behavior %s', (dialect, most) => {
   let first: TestProcess;
   let next: TestProcess;
 
@@ -104,7 +104,7 @@ describe.each<[WatchDialect, Most]>([
     next = process('next');
   });
 
-  it.each(HELD)('%s goes to the next one after a release', async (_, take, takeNext) => {
+  it.each(HELD)('%s goes to the next waiter after a release', async (_, take, takeNext) => {
     const held = await served.time.settled(take(first.leasehold));
     const waiting = takeNext(next.leasehold);
     await served.time.advance(30_000);
@@ -112,7 +112,7 @@ describe.each<[WatchDialect, Most]>([
     expect(await timeOf(waiting)).toBeLessThanOrEqual(most.release);
   });
 
-  it.each(HELD)('%s goes to the next one after a death', async (_, take, takeNext) => {
+  it.each(HELD)('%s goes to the next waiter after the holder dies', async (_, take, takeNext) => {
     await served.time.settled(take(first.leasehold));
     const waiting = takeNext(next.leasehold);
     await served.time.advance(30_000);
@@ -120,7 +120,7 @@ describe.each<[WatchDialect, Most]>([
     expect(await timeOf(waiting)).toBeLessThanOrEqual(most.death);
   });
 
-  it.each(HELD)('%s that a living process holds stays with it', async (_, take, takeNext) => {
+  it.each(HELD)('%s is never taken from a live holder', async (_, take, takeNext) => {
     await served.time.settled(take(first.leasehold));
     let isTaken = false;
     const waiting = takeNext(next.leasehold).then(() => (isTaken = true));
@@ -129,7 +129,7 @@ describe.each<[WatchDialect, Most]>([
     expect(isTaken).toBe(false);
   });
 
-  it('a job goes on after the death of the process that ran it', async () => {
+  it('a job continues after the death of the process that ran it', async () => {
     const options = { every: '10s', atMost: '10m', catchUp: 'last' } as const;
     const running = Promise.withResolvers<undefined>();
     void first.leasehold.once('x', options).run(() => {
@@ -141,18 +141,18 @@ describe.each<[WatchDialect, Most]>([
     void next.leasehold.once('x', options).run(() => taken.resolve(undefined));
     await served.time.advance(30_000);
     first.crash();
-    // A process that only looks from time to time begins to count when the last renewal is two ttl old.
+    // A process that only polls starts its TTL countdown when the last renewal is two TTLs old.
     expect(await timeOf(taken.promise)).toBeLessThanOrEqual(5 * TTL);
   });
 
-  it('quiet locks cost nothing but renewals and a look from time to time', async () => {
+  it('idle locks cost only session renewals and occasional polls', async () => {
     const names = Array.from({ length: 20 }, (_, index) => `quiet-${String(index)}`);
     await served.time.settled(
       Promise.all(names.map((name) => first.leasehold.lock(name).acquire())),
     );
     void next.leasehold.lock('quiet-0').acquire();
     await served.time.advance(60_000);
-    // What the API server has in its cache is younger than these Leases.
+    // Advance the API server's cache well past the resourceVersions of these Leases.
     for (let count = 0; count < 200; count += 1) served.create(`other-${String(count)}`);
     first.reconnect();
     await served.time.advance(60_000);
@@ -161,7 +161,7 @@ describe.each<[WatchDialect, Most]>([
     expect(requests - before).toBeLessThan(most.quiet);
   });
 
-  it('a group tells who came, who left and who died', async () => {
+  it('a group reports joins, leaves and deaths', async () => {
     const group = next.leasehold.group('x');
     await served.time.settled(group.join());
     const third = process('third');
@@ -180,7 +180,7 @@ describe.each<[WatchDialect, Most]>([
     expect(seen.at(-1)).toBe(1);
   });
 
-  it('a group is observed after a member without a session has left it', async () => {
+  it('a group is observed as empty after a member whose session was deleted has left', async () => {
     const group = next.leasehold.group('x');
     const membership = await served.time.settled(group.join());
     const [member] = await served.time.settled(group.members());
@@ -207,19 +207,19 @@ describe.each<[WatchDialect, Most]>([
     await served.time.advance(60_000);
     expect([...working.values()].map(({ size }) => size)).toEqual([2, 2]);
     first.crash();
-    // After the member the locks of its shards.
+    // The member's death is detected first, and then the locks of its shards are recovered.
     await served.time.advance(most.death + most.release);
     expect(working.get('next')?.size).toBe(4);
   });
 
-  it('a latch opens for those who wait', async () => {
+  it('a latch opens for its waiters', async () => {
     const waiting = next.leasehold.latch('x', { count: 1 }).wait();
     await served.time.advance(30_000);
     await served.time.settled(first.leasehold.latch('x', { count: 1 }).countDown());
     expect(await timeOf(waiting)).toBeLessThanOrEqual(most.news);
   });
 
-  it('an outage is told of while it lasts, and not afterwards', async () => {
+  it('an outage is reported while it lasts, and not afterwards', async () => {
     void next.leasehold.latch('x', { count: 1 }).wait();
     next.disconnect();
     await served.time.advance(30_000);
@@ -231,7 +231,7 @@ describe.each<[WatchDialect, Most]>([
     expect(next.events).toEqual(told);
   });
 
-  it('who looks on outlives restarts of the API server, which denies everything at first', async () => {
+  it('observers survive API server restarts during which all requests are denied', async () => {
     await served.time.settled(lead(first.leasehold));
     await served.time.settled(first.leasehold.group('g').join());
     const { leasehold } = next;
@@ -251,7 +251,7 @@ describe.each<[WatchDialect, Most]>([
     expect(await served.time.settled(changes, 120_000)).toHaveLength(2);
   });
 
-  it('a barrier lets all pass, and breaks after a death', async () => {
+  it('a barrier lets all parties pass, and breaks after a death', async () => {
     const arrive = ({ leasehold }: TestProcess): Promise<void> =>
       leasehold.barrier('x', { parties: 3 }).arrive();
     const third = process('third');

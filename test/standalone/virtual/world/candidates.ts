@@ -7,7 +7,7 @@ import { must } from './helpers.ts';
 import type { VirtualProcess } from '../../sim/world/process.ts';
 import { World } from './world.ts';
 
-/** A process that may stand for the election `controller`, with client-go's times. */
+/** A candidate for the election `controller`, with the default timings of client-go. */
 export interface Candidate {
   readonly process: VirtualProcess;
   readonly election: Election;
@@ -23,7 +23,7 @@ export function candidateOf(process: VirtualProcess, options?: ElectionOptions):
   return { process, election, lead: () => process.lead(election) };
 }
 
-/** Leads until it is asked to stop, again and again. */
+/** Creates a candidate that campaigns continuously, and leads in each term until it is asked to stop. */
 export function stands(world: World, name: string, options?: ElectionOptions): Candidate {
   const standing = candidate(world, name, options);
   void standing.election.run(({ signal }) => firstAbort(signal));
@@ -35,25 +35,25 @@ export function leaseOf({ store }: World): Lease {
   return must(store.peek('controller'));
 }
 
-/** Candidate `a` is the only one, and does not stand yet. */
+/** Sets up a single candidate `a` that has not started campaigning. */
 export function alone(options?: ElectionOptions) {
   const { world, time } = new World();
   return { world, time, ...candidate(world, 'a', options) };
 }
 
-/** Candidates `a`, with these options, and `b` do not stand yet. */
+/** Sets up candidates `a`, with the given options, and `b`. Neither has started campaigning. */
 export function unled(options?: ElectionOptions, world = new World()) {
   const { time, store } = world;
   return { world, time, store, a: candidate(world, 'a', options), b: candidate(world, 'b') };
 }
 
-/** Candidate `a` leads, and `b` does not stand yet. */
+/** Sets up an election in which `a` leads and `b` has not started campaigning. */
 export async function led(world?: World) {
   const given = unled({}, world);
   return { ...given, term: await given.time.settled(given.a.lead()) };
 }
 
-/** The same, but `b` has stood for so many milliseconds. */
+/** Sets up an election in which `a` leads and `b` has campaigned for `stoodFor` milliseconds. */
 export async function contested(stoodFor: number) {
   const given = await led();
   const waiting = given.b.lead();

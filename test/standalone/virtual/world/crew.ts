@@ -3,7 +3,7 @@ import type { OnceOptions } from '../../../../src/primitives/schedule/options.ts
 import type { ProcessOptions, VirtualProcess } from '../../sim/world/process.ts';
 import type { World } from './world.ts';
 
-/** Virtual time begins 20 s after a full minute. */
+/** The time until the first tick: virtual time starts 20 s before a full minute. */
 export const UNTIL_FIRST_MS = 20_000;
 export const EVERY_MINUTE: OnceOptions = { every: '1m', atMost: '30s' };
 
@@ -14,7 +14,7 @@ interface Done {
   readonly fence: bigint;
 }
 
-/** Processes with the same job, and what they have done. */
+/** A set of processes that run the same job, and a log of their runs. */
 export class Crew {
   readonly world: World;
   readonly done: Done[] = [];
@@ -35,7 +35,7 @@ export class Crew {
     return process;
   }
 
-  /** What a test has them do. */
+  /** The job's work. Tests replace it. */
   work: (by: string, run: ScheduledRun) => unknown = () => undefined;
 
   note(by: string, { tick, fence }: ScheduledRun): void {
@@ -46,7 +46,7 @@ export class Crew {
     return this.done.map(({ tick }) => tick);
   }
 
-  /** The ticks that have been run after so many more milliseconds. */
+  /** Advances time by `duration` milliseconds, and returns all ticks that have been run so far. */
   async ticksAfter(duration: number): Promise<string[]> {
     await this.world.time.advance(duration);
     return this.ticks;
