@@ -84,7 +84,7 @@ export class Election {
    * });
    * ```
    * @throws what `work` throws while leading; LeaseholdError `INVALID_ARGUMENT`, `FOREIGN_LEASE`, `FORBIDDEN`,
-   * `CLOSED`, `REENTRANT` (this client already stands), `NAMESPACE_NOT_FOUND`, `API_ERROR`
+   * `CLOSED`, `REENTRANT` (this client is already a candidate), `NAMESPACE_NOT_FOUND`, `API_ERROR`
    */
   async run<T>(
     work: ((leadership: Leadership) => T | Promise<T>) & Ended<T>,
@@ -219,7 +219,7 @@ export class Election {
     if (this.#isCampaigning || this.#term?.valid) {
       throw new LeaseholdError(
         'REENTRANT',
-        `this client already stands for election ${this.name}: use one run() or acquire() at a time`,
+        `this client is already a candidate in election ${this.name}: use one run() or acquire() at a time`,
       );
     }
     this.#isCampaigning = true;

@@ -102,7 +102,7 @@ function timesOf(options: ElectionOptions) {
   if (leaseDuration <= renewDeadline) {
     throw unsafe(
       `leaseDuration (${String(leaseDuration)} ms) > renewDeadline (${String(renewDeadline)} ms)`,
-      'a leader would go on although another candidate may have taken over',
+      'a leader would keep working after another candidate may have taken over',
     );
   }
   if (renewDeadline <= retryPeriod * JITTER_FACTOR) {
@@ -137,7 +137,7 @@ function policyOf(options: ElectionOptions, leaseDuration: number) {
     throw invalid('healthTimeout needs health, which was not given');
   }
   const timeout = milliseconds(healthTimeout ?? '1s', 'healthTimeout');
-  if (timeout < 1) throw invalid('healthTimeout is 0: every answer would be too late');
+  if (timeout < 1) throw invalid('healthTimeout is 0: every health check would time out');
   return {
     // Adding 0 normalizes -0 to 0.
     priority: priority === undefined ? undefined : priority + 0,
@@ -154,7 +154,7 @@ export function checkValue(value: string | undefined): void {
   const isText = typeof value === 'string' && value.isWellFormed();
   if (isText && Buffer.byteLength(value) <= MOST_VALUE_BYTES) return;
   throw invalid(
-    `a value is text of at most ${String(MOST_VALUE_BYTES)} bytes${isText ? `: this one has ${String(Buffer.byteLength(value))}; publish where to find the rest` : ''}`,
+    `a value is text of at most ${String(MOST_VALUE_BYTES)} bytes${isText ? `: this one has ${String(Buffer.byteLength(value))}; store it elsewhere and publish a reference` : ''}`,
   );
 }
 

@@ -172,7 +172,7 @@ export class OwnCandidate {
     try {
       const isHealthy = await unlessAborted(answer, late.signal);
       if (isAborted(late.signal)) return `health() took longer than ${String(healthTimeout)} ms`;
-      return isHealthy === true ? undefined : 'health() says so';
+      return isHealthy === true ? undefined : 'health() did not return true';
     } catch (error) {
       return `health() failed: ${textOf(error)}`;
     } finally {

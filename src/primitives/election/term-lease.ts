@@ -132,7 +132,7 @@ export class TermLease {
   /**
    * Stops renewing and releases the Lease, if it still belongs to this term. Retries until the term would have expired.
    *
-   * @param stoodFor - how long this process was a candidate, in milliseconds; given only if it will not campaign again
+   * @param candidacyMs - how long this process was a candidate, in milliseconds; given only if it will not campaign again
    * @returns whether the Lease is known to no longer belong to this term; false if it was deleted
    */
   async release(transferTo: string | undefined, stoodFor: number | undefined): Promise<boolean> {

@@ -80,7 +80,7 @@ export async function acquire(
 }
 
 function givenUp(): LeaseholdError {
-  return new LeaseholdError('ABORTED', 'the wait was given up');
+  return new LeaseholdError('ABORTED', 'the wait was aborted');
 }
 
 /**

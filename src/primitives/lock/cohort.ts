@@ -62,20 +62,20 @@ interface Acquiring {
 
 /**
  * The callers of one process that want one lock in one mode. However many of them wait, the process has one entry in the
- * record's queue. They share an entry that holds as far as the mode lets them, see {@link SHARING}, and that costs no
- * request; see Dice, Marathe and Shavit, "Lock Cohorting" (2012).
+ * record's queue. Once granted, they share that entry as far as the mode allows (see {@link SHARING}), without any
+ * API request. See Dice, Marathe and Shavit, "Lock Cohorting" (2012).
  *
- *     (nothing) --a caller waits--> asked for
- *     asked for --granted--> held                   by the first caller, or by all readers that wait
- *     asked for --no caller waits any more--> (nothing)
+ *     (nothing) --a caller waits--> requested
+ *     requested --granted--> held                   by the first caller, or by all readers that wait
+ *     requested --no caller waits any more--> (nothing)
  *     held --a caller joins, or takes over--> held
- *     held --its caller downgrades it--> held       by that one alone, as a reader
+ *     held --its caller downgrades it--> held       by that caller alone, as a reader
  *     held --the last caller releases it--> leaving
  *     held --the session or the entry is lost--> (nothing)
  *     leaving --the API server confirms it, or the session ends--> (nothing)
  *
- * An exclusive lock is asked for again only when its last entry has left. Readers and semaphores ask for more entries
- * beside those that they hold.
+ * An exclusive lock is requested again only when its last entry has left. Readers and semaphores request more entries
+ * in addition to those that they hold.
  */
 export class Cohort implements Granter {
   readonly grantedBy = 'the API server';

@@ -123,7 +123,7 @@ function warn({ context, name }: LockTarget, cycle: Cycle): void {
 function deadlock(name: LeaseName, cycle: Cycle): LeaseholdError {
   return new LeaseholdError(
     'DEADLOCK',
-    `lock ${name.original} would be waited for for ever, as those who wait for each other hold what the others want (${cycleText(cycle)}): this wait has been ended so that the others can go on; release what is held, and begin again; to avoid it, take several locks in one order everywhere, or by lockAll()`,
+    `the wait for lock ${name.original} is part of a deadlock (${cycleText(cycle)}): it was canceled so that the others can proceed; release the locks that you hold and retry; to avoid deadlocks, always take locks in the same order, or use lockAll()`,
   );
 }
 

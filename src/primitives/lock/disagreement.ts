@@ -25,7 +25,7 @@ export async function checkUndisputed(
     if (read.kind !== 'done' || !isIn(parseRecord(read.body), entry)) continue;
     throw new LeaseholdError(
       'PERMITS_DISAGREE',
-      `${name.original} is ${described(spec)} here, and ${described(entry)} to session ${entry.session}: let all programs state the same number of permits, or change it for all with: leasehold resize; and give other locks other names`,
+      `${name.original} is ${described(spec)} here, but ${described(entry)} in session ${entry.session}: use the same number of permits in all programs (leasehold resize changes it for all), and different names for different locks`,
     );
   }
 }

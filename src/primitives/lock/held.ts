@@ -5,8 +5,7 @@ import { leavingWork } from '../../util/works.ts';
 import type { Attempt } from './context.ts';
 import type { ProcessHold } from './process-hold.ts';
 
-const NOT_A_WRITE =
-  'what is to be downgraded is no hold of a write: pass what write.acquire() resolved with';
+const NOT_A_WRITE = 'only a write hold can be downgraded: pass the result of write.acquire()';
 
 /** Placeholder for the work under a hold that was not acquired by `run`, and so cannot be tracked. */
 const UNKNOWN_WORK: Promise<unknown> = Promise.resolve();

@@ -187,6 +187,6 @@ function assertValid(holds: readonly Held[]): void {
   for (const { valid, name, signal } of holds) {
     if (valid) continue;
     if (signal.aborted) throw signal.reason;
-    throw new LeaseholdError('LOST', `lock ${name} was lost while others were waited for`);
+    throw new LeaseholdError('LOST', `lock ${name} was lost while waiting for the other locks`);
   }
 }

@@ -178,7 +178,7 @@ export class Lock {
     if (reentrant) return shared(outer);
     throw new LeaseholdError(
       'REENTRANT',
-      `lock ${this.name} is already held by the run() that this call is inside of, and would wait for itself: pass the outer hold along, or set reentrant: true`,
+      `lock ${this.name} is already held by an enclosing run(), so this call would wait for itself: pass the outer hold along, or set reentrant: true`,
     );
   }
 
@@ -190,7 +190,7 @@ export class Lock {
     if (!around?.get(this.#opposite)?.valid) return;
     throw new LeaseholdError(
       'DEADLOCK',
-      `lock ${this.name} is held in the other mode by the run() that this call is inside of, and would wait for itself for ever: to write, write from the start or let the read end first; to read after a write, use downgrade()`,
+      `lock ${this.name} is held in the other mode by an enclosing run(), so this call would wait for itself: to write, take the write lock from the start or release the read lock first; to read after a write, use downgrade()`,
     );
   }
 }

@@ -55,7 +55,7 @@ export class ReadWriteLock {
       return held.downgrade();
     }
     throw invalid(
-      `what is to be downgraded is no hold of ${this.name}: pass what its write.acquire() resolved with`,
+      `the hold to downgrade does not belong to lock ${this.name}: pass the result of its write.acquire()`,
     );
   }
 }

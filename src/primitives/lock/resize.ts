@@ -58,7 +58,7 @@ export async function findSemaphore(
   stated?: number,
 ): Promise<ShownSemaphore | undefined> {
   if (stated !== undefined && !isPermits(stated)) {
-    throw outOfRange('what its programs state', 1, stated);
+    throw outOfRange('the number of permits that its programs state', 1, stated);
   }
   const named = leaseName(name);
   const read = foundBy(await workshop.api.get(named.lease), `semaphore ${name}`);
@@ -163,7 +163,7 @@ function semaphoreOf(lease: Lease, name: string): LockRecord {
   if (other && !entries.some(({ mode }) => mode === 'permit')) {
     throw new LeaseholdError(
       'FOREIGN_LEASE',
-      `${name} is no semaphore: a process uses it as a lock, in mode ${other.mode}`,
+      `${name} is not a semaphore: a process uses it as a lock, in mode ${other.mode}`,
     );
   }
   return record;

@@ -130,7 +130,7 @@ export class Semaphore {
       return { what: `a permit of ${this.name}`, weight: permits };
     }
     throw invalid(
-      `permits has to be a whole number from 1 to ${String(this.permits)}, which ${this.name} has in all: it is ${String(permits)}`,
+      `permits has to be a whole number from 1 to ${String(this.permits)}, the size of ${this.name}: it is ${String(permits)}`,
     );
   }
 }

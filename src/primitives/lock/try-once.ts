@@ -63,7 +63,7 @@ export async function tryOnce(
 }
 
 function aborted(): LeaseholdError {
-  return new LeaseholdError('ABORTED', 'the try was given up');
+  return new LeaseholdError('ABORTED', 'tryAcquire was aborted');
 }
 
 async function createOnce(target: LockTarget, attempt: Attempt): Promise<Grant | undefined> {

@@ -141,7 +141,7 @@ export function untilHeld(
     const { clock } = backend.parts;
     if (detectDeadlock && !granter.watchDeadlocks) {
       throw invalid(
-        `${granter.grantedBy} finds no deadlocks: leave out detectDeadlock, and give a timeout`,
+        `${granter.grantedBy} does not detect deadlocks: remove detectDeadlock, and set a timeout instead`,
       );
     }
     let cancelTimer = (): void => undefined;
@@ -166,7 +166,7 @@ export function untilHeld(
       const why =
         cause?.message ??
         granter.heldBy() ??
-        `somebody else holds it, or died and keeps it for the ttl, or ${granter.grantedBy} cannot be reached`;
+        `another process holds it, a dead holder has not expired yet, or ${granter.grantedBy} cannot be reached`;
       const message = `${what} was not granted within ${String(limit)} ms: ${why}${hintOfSeconds(timeout)}`;
       refuse(new LeaseholdError('TIMEOUT', message, cause && { cause }));
     };

@@ -217,7 +217,7 @@ export class ScheduledJob {
   #givenUp(stop: AbortSignal): LeaseholdError {
     const cause: unknown = stop.reason;
     if (isLeaseholdError(cause, 'CLOSED')) return cause;
-    return new LeaseholdError('ABORTED', `the call for job ${this.name} was given up`, { cause });
+    return new LeaseholdError('ABORTED', `the call for job ${this.name} was aborted`, { cause });
   }
 }
 

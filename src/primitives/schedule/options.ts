@@ -53,10 +53,10 @@ export function planOf(
     throw invalid(`job ${name}: ${why}`);
   };
   if ((options.every === undefined) === (cron === undefined)) {
-    refuse('say when it is due, by every or by cron: one of them');
+    refuse('set either every or cron: exactly one of them');
   }
   if (timeZone !== undefined && cron === undefined) {
-    refuse('timeZone goes with cron: every counts from 1970 in UTC');
+    refuse('timeZone works only with cron: every counts from 1970 in UTC');
   }
   const foreign = cron === undefined ? undefined : foreignCron(cron);
   if (foreign) {
@@ -91,13 +91,13 @@ export function planOf(
   if (shortest === undefined) refuse(`the moment of cron ${JSON.stringify(cron)} never comes`);
   else if (atLeast >= shortest) {
     refuse(
-      `atLeast is ${String(atLeast)} ms, and there are ticks ${String(shortest)} ms apart: give a shorter one, or ticks would be left out`,
+      `atLeast is ${String(atLeast)} ms, and there are ticks ${String(shortest)} ms apart: give a shorter one, or ticks would be skipped`,
     );
   }
   const room = Math.min(atMost, shortest ?? Infinity);
   if (retries > 0 && backoff >= room) {
     refuse(
-      `backoff is ${String(backoff)} ms, and a further try has to begin within ${String(room)} ms, before ${room === atMost ? 'atMost is over' : 'the next tick'}: give a shorter one`,
+      `backoff is ${String(backoff)} ms, but a retry has to start within ${String(room)} ms, before ${room === atMost ? 'atMost is over' : 'the next tick'}: give a shorter one`,
     );
   }
   return { plan, ticks };

@@ -71,7 +71,7 @@ export class Tending {
   #moving: AbortController | undefined;
   #retry = FIRST_RETRY_MS;
 
-  /** @param rest - the startup delay: until this aborts, the shard is taken only if it is free */
+  /** @param startupDelay - until this aborts, the shard is taken only if it is free */
   constructor(context: TendingContext, shard: number, rest: AbortSignal) {
     this.shard = shard;
     this.#context = context;

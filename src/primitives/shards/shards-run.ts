@@ -135,7 +135,7 @@ export class ShardsRun {
     for (const [shard, tending] of this.#tended) {
       if (mine.has(shard)) tending.keep();
       else if (!isOursToCount)
-        tending.end(this.#aborted('those who came first have another count'));
+        tending.end(this.#aborted('an older member uses a different shard count'));
       else tending.move(this.#aborted(`shard ${String(shard)} goes to another member`), isMember);
     }
     const isAlone = mine.size === this.#count;

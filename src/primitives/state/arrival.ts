@@ -116,7 +116,7 @@ export class Arrival {
     let living: ReadonlySet<string> = new Set();
     for (;;) {
       const outdated = new AbortController();
-      const outdate = (): void => outdated.abort(new Error('it counts no more'));
+      const outdate = (): void => outdated.abort(new Error('the arrival is outdated'));
       session.signal.addEventListener('abort', outdate);
       if (session.signal.aborted) outdate();
       // Repeat the liveness check after a TTL, because an old result does not prove that a party is still alive.
@@ -163,7 +163,7 @@ export class Arrival {
     } catch (error) {
       // This party gives up, so break the generation. That has no effect if all parties have already arrived.
       await this.#break(id, joined).catch((cause: unknown) => {
-        throw unknownOutcome(this.#name, 'it could not be taken back', cause);
+        throw unknownOutcome(this.#name, 'the arrival could not be withdrawn', cause);
       });
       this.#mayBeIn = false;
       const { state } = await this.#cell.read(new AbortController().signal);

@@ -126,7 +126,7 @@ function arrive(
   if (state.parties !== parties) {
     throw new LeaseholdError(
       'STATE_DISAGREES',
-      `barrier ${name} has ${String(state.parties)} parties, and this program states ${String(parties)}: state the same everywhere, or start again with reset()`,
+      `barrier ${name} has ${String(state.parties)} parties, but this program declares ${String(parties)}: use the same number everywhere, or start again with reset()`,
     );
   }
   if (state.isBroken) throw brokenBarrier(name);

@@ -99,7 +99,7 @@ export class Barrier {
     const grace = new AbortController();
     const cancel = this.#context.parts.clock.schedule(GRACE_MS, () => {
       const reason = reasonOf(patience.signal);
-      grace.abort(unknownOutcome(this.name, 'the API server did not say in time', reason));
+      grace.abort(unknownOutcome(this.name, 'the API server did not respond in time', reason));
     });
     try {
       await untilOver(arriving, grace.signal);

@@ -124,7 +124,7 @@ export class Batch<State, Operation, Result> {
         return;
       }
       const why = isDone
-        ? 'what the record says of it cannot be read'
+        ? 'the stored result of the write cannot be parsed'
         : lostTrack(doubt.on, record);
       if (why === undefined) continue;
       for (const member of doubt.members) member.reject(unknownOutcome(name, why));
@@ -140,7 +140,7 @@ export class Batch<State, Operation, Result> {
     const isUnknown = (error as { code?: unknown }).code === 'UNKNOWN_OUTCOME';
     for (const member of this.#members) {
       const isDoubtful = !isUnknown && member.isSent;
-      member.reject(isDoubtful ? unknownOutcome(name, 'it was given up', error) : error);
+      member.reject(isDoubtful ? unknownOutcome(name, 'the call was interrupted', error) : error);
     }
   }
 
@@ -157,7 +157,7 @@ export class Batch<State, Operation, Result> {
 export function unknownOutcome(name: string, why: string, cause?: unknown): LeaseholdError {
   return new LeaseholdError(
     'UNKNOWN_OUTCOME',
-    `whether Lease ${name} was changed by this call is not known (${why}): look before you call again`,
+    `it is unknown whether this call changed Lease ${name} (${why}): read the state before you retry`,
     { cause },
   );
 }
@@ -167,7 +167,7 @@ export function unknownOutcome(name: string, why: string, cause?: unknown): Leas
  * outcome.
  */
 function lostTrack(on: StateRecord, record: StateRecord | undefined): string | undefined {
-  if (record?.uid !== on.uid) return 'it was deleted while a write was on its way';
+  if (record?.uid !== on.uid) return 'it was deleted while a write was in flight';
   if (record.forgotten <= on.writes) return undefined;
-  return 'too many others have written since an answer was lost';
+  return 'too many other clients have written since the response was lost';
 }

@@ -22,7 +22,7 @@ export const COUNTER: StateKind<number, CounterOperation, CounterResult> = {
       const sum = value + operation.n;
       if (Number.isSafeInteger(sum)) return { state: sum, result: sum };
       throw invalid(
-        `${String(value)} and ${String(operation.n)} are more than can be counted exactly: a counter holds a whole number up to 2^53 - 1 in size; nothing was added`,
+        `the sum of ${String(value)} and ${String(operation.n)} is out of range: a counter holds a whole number up to 2^53 - 1 in size; nothing was added`,
       );
     }
     const isExpected = value === operation.expected;
@@ -63,7 +63,7 @@ export class Counter {
    * `NAMESPACE_TERMINATING` or `API_ERROR`
    */
   async add(n = 1, options: WaitOptions = {}): Promise<number> {
-    checkWhole(n, 'what is added');
+    checkWhole(n, 'the number to add');
     return (await this.#cell().change({ do: 'add', n }, options)) as number;
   }
 
@@ -86,7 +86,7 @@ export class Counter {
     value: number,
     options: WaitOptions = {},
   ): Promise<boolean> {
-    checkWhole(expected, 'what is expected');
+    checkWhole(expected, 'the expected value');
     checkWhole(value, 'the value');
     return (await this.#cell().change({ do: 'set', expected, value }, options)) as boolean;
   }

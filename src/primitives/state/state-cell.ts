@@ -279,7 +279,9 @@ export class StateCell<State, Operation, Result> {
       return;
     }
     this.#hasUnknown = true;
-    pending.reject(unknownOutcome(this.name.lease, 'its answer was not waited for', reason));
+    pending.reject(
+      unknownOutcome(this.name.lease, 'the call ended before the response arrived', reason),
+    );
   }
 
   async #write(): Promise<void> {

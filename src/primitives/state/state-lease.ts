@@ -49,7 +49,7 @@ export function readingOf<State>(
   if (record.kind !== kind.name) {
     throw new LeaseholdError(
       'FOREIGN_LEASE',
-      `Lease ${name} is a ${record.kind} and no ${kind.name}: use another name`,
+      `Lease ${name} is a ${record.kind}, not a ${kind.name}: use another name`,
     );
   }
   const state = kind.read(record);

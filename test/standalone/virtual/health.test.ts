@@ -23,12 +23,12 @@ describe('a candidate with a health check', () => {
   it.each([
     ['throws', () => Promise.reject(new Error('the database is away')), 'the database is away'],
     [
-      'throws what has no text',
+      'throws a value that cannot be converted to a string',
       () => Promise.reject(Object.create(null) as Error),
       'cannot be told',
     ],
-    ['never answers', () => new Promise<boolean>(() => undefined), 'longer than 500 ms'],
-    ['answers with what is no yes', () => 'yes' as unknown as boolean, 'says so'],
+    ['never returns', () => new Promise<boolean>(() => undefined), 'longer than 500 ms'],
+    ['returns a value other than true', () => 'yes' as unknown as boolean, 'did not return true'],
   ])('counts as unhealthy if the check %s', async (_, health, detail) => {
     const { world, time, process, lead } = alone({ health, healthTimeout: 500 });
     void lead();

@@ -51,15 +51,18 @@ describe('a holder whose API requests fail', () => {
   it.each<[string, Fault]>([
     ['comes late', { kind: 'slow', there: 1, back: 3_000 }],
     ['is lost', { kind: 'lose-answer', after: 3_000 }],
-  ])('counts validity from when the last renewal was sent, even if the response %s', async (_, fault) => {
-    const { world, time, a, held } = await locked();
-    let sentAt = 0;
-    world.injectOnce(on('a', 'replace'), fault, () => (sentAt = time.now));
-    await time.advance(TTL / 3 + 3_100);
-    a.host.cut = true;
-    await time.settled(firstAbort(held.signal));
-    expect(time.now - sentAt).toBeCloseTo(TTL * 0.8);
-  });
+  ])(
+    'counts validity from when the last renewal was sent, even if the response %s',
+    async (_, fault) => {
+      const { world, time, a, held } = await locked();
+      let sentAt = 0;
+      world.injectOnce(on('a', 'replace'), fault, () => (sentAt = time.now));
+      await time.advance(TTL / 3 + 3_100);
+      a.host.cut = true;
+      await time.settled(firstAbort(held.signal));
+      expect(time.now - sentAt).toBeCloseTo(TTL * 0.8);
+    },
+  );
 
   it('keeps its session if Retry-After is longer than the remaining validity', async () => {
     const { world, time, a, held } = await locked();
@@ -161,18 +164,21 @@ describe('a lost session', () => {
     await time.settled(c.acquire('x'), 100);
   });
 
-  it.each(['held', 'released'])('leaves no entry for a lock that was %s during the outage', async (what) => {
-    const { world, time, a, b, held } = await locked();
-    a.host.cut = true;
-    if (what === 'released') void held.release();
-    await time.advance(4 * TTL);
-    a.host.cut = false;
-    world.mend();
-    await time.advance(2 * TTL);
-    expect(held.valid).toBe(false);
-    expect(world.store.peek('x')).toBeUndefined();
-    await time.settled(b.acquire('x'), 100);
-  });
+  it.each(['held', 'released'])(
+    'leaves no entry for a lock that was %s during the outage',
+    async (what) => {
+      const { world, time, a, b, held } = await locked();
+      a.host.cut = true;
+      if (what === 'released') void held.release();
+      await time.advance(4 * TTL);
+      a.host.cut = false;
+      world.mend();
+      await time.advance(2 * TTL);
+      expect(held.valid).toBe(false);
+      expect(world.store.peek('x')).toBeUndefined();
+      await time.settled(b.acquire('x'), 100);
+    },
+  );
 
   it.each(['joined', 'left'])('leaves no entry in a group that it has %s', async (what) => {
     const { world, time, a } = new World();
@@ -196,10 +202,10 @@ describe('a lost session', () => {
   };
 
   it.each([
-    ['a try', tried, 'hang'],
-    ['a try', tried, 'fail'],
+    ['a tryAcquire', tried, 'hang'],
+    ['a tryAcquire', tried, 'fail'],
     ['a reader', read, 'hang'],
-    ['a join', join, 'hang'],
+    ['a group join', join, 'hang'],
   ])('leaves no entry for %s that a long outage interrupted (%#)', async (_, ask, requests) => {
     const { world, time, a, held } = await locked();
     await time.settled(held.release());

@@ -94,7 +94,7 @@ describe.each(Object.entries(WAITS))('a waiting call: %s', (_, begin) => {
   });
 
   it.each([
-    ['whose credentials are refused', UNAUTHORIZED, '401'],
+    ['that rejects the credentials', UNAUTHORIZED, '401'],
     ['that is unavailable', UNAVAILABLE, '503'],
   ])('reports within seconds an API server %s', async (__, fault, status) => {
     const { world, a, stop } = await refusing(fault);
@@ -243,7 +243,7 @@ describe('the error of a call that gives up', () => {
   });
 
   it.each<[string, (process: VirtualProcess, how: WaitOptions) => Promise<unknown>]>([
-    ['somebody else holds the lock', (process, how) => process.lock('x').acquire(how)],
+    ['another process holds the lock', (process, how) => process.lock('x').acquire(how)],
     ['the latch is closed', (process, how) => process.shared.latch('y', { count: 1 }).wait(how)],
   ])('omits an API error that is already resolved, if it times out because %s', async (_, wait) => {
     const { world, a } = await begun();

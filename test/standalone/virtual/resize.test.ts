@@ -236,7 +236,9 @@ describe('the declared number of permits', () => {
       expect(error).toMatchObject({ code: 'INVALID_ARGUMENT' });
     }
     const held = await time.settled(a.lock('gpu').acquire());
-    expect(await find(2)).toEqual(failure('FOREIGN_LEASE', /no semaphore: .* in mode exclusive/));
+    expect(await find(2)).toEqual(
+      failure('FOREIGN_LEASE', /not a semaphore: .* in mode exclusive/),
+    );
     await time.settled(held.release());
     world.store.create({ metadata: { name: 'gpu' }, spec: { holderIdentity: 'me' } });
     expect(await find(2)).toMatchObject({ code: 'FOREIGN_LEASE' });

@@ -30,7 +30,7 @@ const LIVES: Record<string, (world: World) => void> = {
   'is a member of a group': (world) => {
     void world.process('a').groups.group('x').join();
   },
-  'runs a job now and then': (world) => {
+  'runs a job periodically': (world) => {
     const job = world.process('a').schedules.job('x', { every: '1h', atMost: '1m' });
     void job.run(() => undefined);
   },

@@ -218,9 +218,12 @@ describe('the retry options of a job', () => {
     [{ retries: 1.5 }, 'retries is a whole number from 0 to 100'],
     [{ retries: 1, backoff: '10m' }, 'before atMost is over'],
     [{ retries: 1, cron: '* * * * *', backoff: '1m' }, 'before the next tick'],
-  ] as const)('are rejected if they are invalid or leave no time for a retry: %j', async (options, message) => {
-    const { schedules } = new World().process('a');
-    const made = Promise.resolve().then(() => schedules.job('report', { ...HOURLY, ...options }));
-    expect(await rejection(made)).toEqual(failure('INVALID_ARGUMENT', message));
-  });
+  ] as const)(
+    'are rejected if they are invalid or leave no time for a retry: %j',
+    async (options, message) => {
+      const { schedules } = new World().process('a');
+      const made = Promise.resolve().then(() => schedules.job('report', { ...HOURLY, ...options }));
+      expect(await rejection(made)).toEqual(failure('INVALID_ARGUMENT', message));
+    },
+  );
 });

@@ -316,10 +316,10 @@ describe('a process that was paused while others ran the job', () => {
 describe('the work of a job', () => {
   it.each([
     ['a long text', `no paper ${'!'.repeat(2_000)}`, `no paper ${'!'.repeat(503)}`],
-    ['nothing', undefined, 'undefined'],
+    ['undefined', undefined, 'undefined'],
     ['a text', 'no paper', 'no paper'],
     ['a frozen object', Object.freeze({ no: 'paper' }), '[object Object]'],
-    ['an object without a text', Object.create(null), 'cannot be told'],
+    ['an object without toString', Object.create(null), 'cannot be told'],
     ['a symbol', Symbol('paper'), 'Symbol(paper)'],
     [
       'an error whose message cannot be read',
@@ -330,25 +330,28 @@ describe('the work of a job', () => {
       }),
       'cannot be told',
     ],
-    ['an error whose message is no text', Object.assign(new Error(), { message: 7 }), '7'],
-  ])('that throws %s is recorded as failed, and the next tick still runs', async (_, thrown, message) => {
-    const { crew } = new World();
-    crew.work = () => {
-      throw thrown;
-    };
-    const a = crew.hire('a');
-    expect(await crew.ticksAfter(UNTIL_FIRST_MS + MINUTE + 1_000)).toEqual([
-      '00:17:00',
-      '00:18:00',
-    ]);
-    expect(crew.annotation('run')).toBeUndefined();
-    expect(crew.annotation('last')).toMatchObject({
-      outcome: 'failed',
-      message: expect.stringContaining(message) as string,
-    });
-    expect(String(crew.annotation('last')?.message).length).toBeLessThanOrEqual(512);
-    expect(a.eventsOf('run-failed')).toHaveLength(2);
-  });
+    ['an error whose message is not a string', Object.assign(new Error(), { message: 7 }), '7'],
+  ])(
+    'that throws %s is recorded as failed, and the next tick still runs',
+    async (_, thrown, message) => {
+      const { crew } = new World();
+      crew.work = () => {
+        throw thrown;
+      };
+      const a = crew.hire('a');
+      expect(await crew.ticksAfter(UNTIL_FIRST_MS + MINUTE + 1_000)).toEqual([
+        '00:17:00',
+        '00:18:00',
+      ]);
+      expect(crew.annotation('run')).toBeUndefined();
+      expect(crew.annotation('last')).toMatchObject({
+        outcome: 'failed',
+        message: expect.stringContaining(message) as string,
+      });
+      expect(String(crew.annotation('last')?.message).length).toBeLessThanOrEqual(512);
+      expect(a.eventsOf('run-failed')).toHaveLength(2);
+    },
+  );
 
   it('is aborted after atMost, and recorded as timed out', async () => {
     const { time, crew } = new World();
@@ -467,11 +470,11 @@ describe('the work of a job', () => {
 describe('a schedule write that fails or loses its response', () => {
   const faults: [string, Fault][] = [
     ['never arrived', { kind: 'lose-request', after: 1_000 }],
-    ['was done', { kind: 'lose-answer', after: 1_000 }],
-    ['is done while it is sent again', { kind: 'late', after: 1_000, lands: 1_030 }],
-    ['is done long after', { kind: 'late', after: 1_000, lands: 20_000 }],
+    ['was stored', { kind: 'lose-answer', after: 1_000 }],
+    ['is stored during its retry', { kind: 'late', after: 1_000, lands: 1_030 }],
+    ['is stored much later', { kind: 'late', after: 1_000, lands: 20_000 }],
     ['failed', { kind: 'fail', status: 503, done: false }],
-    ['failed after it was done', { kind: 'fail', status: 504, done: true }],
+    ['failed after it was stored', { kind: 'fail', status: 504, done: true }],
   ];
 
   it.each(faults)('starts the run exactly once if the write %s', async (_, fault) => {
@@ -485,8 +488,8 @@ describe('a schedule write that fails or loses its response', () => {
 
   it.each([
     ['never arrived', { kind: 'lose-request', after: 5_000 }],
-    ['was done', { kind: 'lose-answer', after: 5_000 }],
-    ['was to be sent later', { kind: 'refuse', status: 429, retryAfter: 5_000 }],
+    ['was stored', { kind: 'lose-answer', after: 5_000 }],
+    ['was throttled', { kind: 'refuse', status: 429, retryAfter: 5_000 }],
   ] as const)('leaves a short run its full atMost if the write %s', async (_, fault) => {
     const { world, time, crew } = new World();
     const wasValid: boolean[] = [];
@@ -528,8 +531,8 @@ describe('a schedule write that fails or loses its response', () => {
   });
 
   it.each([
-    ['is done long after', { kind: 'late', after: 1_000, lands: 5_000 }],
-    ['was done', { kind: 'lose-answer', after: 1_000 }],
+    ['is stored much later', { kind: 'late', after: 1_000, lands: 5_000 }],
+    ['was stored', { kind: 'lose-answer', after: 1_000 }],
   ] as const)('rolls back the run of an aborted job if the write %s', async (_, fault) => {
     const { world, time, crew, a } = new World();
     const stopping = new AbortController();
@@ -619,9 +622,9 @@ describe('the Lease of a job', () => {
 
   it.each([
     ['a lock', { 'leasehold.dev/role': 'lock' }, {}, 'FOREIGN_LEASE'],
-    ['another state', { 'leasehold.dev/role': 'state' }, {}, 'FOREIGN_LEASE'],
+    ['another kind of state', { 'leasehold.dev/role': 'state' }, {}, 'FOREIGN_LEASE'],
     [
-      'one that cannot be read',
+      'malformed',
       { 'leasehold.dev/role': 'state' },
       { 'schedule.leasehold.dev/plan': '{}', 'schedule.leasehold.dev/last': 'never' },
       'UNREADABLE_RECORD',

@@ -270,24 +270,27 @@ describe('shards', () => {
 
   it.each([
     ['an error', new Error('no such table'), 'no such table'],
-    ['what has no text', Object.create(null), 'what was thrown cannot be told'],
-  ])('restart their work with increasing backoff after it throws %s', async (_, thrown, message) => {
-    const { time, a } = new World();
-    const calls: number[] = [];
-    const running = a.shards.shards('orders', { count: 2 }).run(({ shard, signal }) => {
-      if (shard === 1) return firstAbort(signal);
-      calls.push(time.now);
-      throw thrown;
-    });
-    void running;
-    await time.advance(30_000);
-    expect(calls.length).toBeGreaterThan(3);
-    expect(calls.length).toBeLessThan(8);
-    const [failure] = a.eventsOf('shard-failed');
-    expect(failure).toMatchObject({ shards: 'orders', shard: 0, error: message });
-    await time.settled(a.close());
-    await time.settled(running);
-  });
+    ['a value without toString', Object.create(null), 'what was thrown cannot be told'],
+  ])(
+    'restart their work with increasing backoff after it throws %s',
+    async (_, thrown, message) => {
+      const { time, a } = new World();
+      const calls: number[] = [];
+      const running = a.shards.shards('orders', { count: 2 }).run(({ shard, signal }) => {
+        if (shard === 1) return firstAbort(signal);
+        calls.push(time.now);
+        throw thrown;
+      });
+      void running;
+      await time.advance(30_000);
+      expect(calls.length).toBeGreaterThan(3);
+      expect(calls.length).toBeLessThan(8);
+      const [failure] = a.eventsOf('shard-failed');
+      expect(failure).toMatchObject({ shards: 'orders', shard: 0, error: message });
+      await time.settled(a.close());
+      await time.settled(running);
+    },
+  );
 
   it('stay with their owner and do not restart when their work returns', async () => {
     const { world, time, a, b } = new World();

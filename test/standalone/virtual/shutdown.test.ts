@@ -19,7 +19,7 @@ type Run = (process: VirtualProcess, work: Work) => Promise<unknown>;
 
 const WORKS: Record<string, Run> = {
   'a lock': (process, work) => process.lock(`x-${process.name}`).run(work),
-  'a read': (process, work) => process.lock('x', { mode: 'shared' }).run(work),
+  'a read lock': (process, work) => process.lock('x', { mode: 'shared' }).run(work),
   'a semaphore': (process, work) => process.locks.semaphore('x', 2).run(work),
   'several locks': (process, work) => process.locks.lockAll([`x-${process.name}`]).run(work),
   'an election': (process, work) => process.election(`e-${process.name}`).run(work),
@@ -96,40 +96,48 @@ describe('closing a client', () => {
     expect(world.store.names()).toEqual([]);
   });
 
-  it.each(Object.entries(WORKS))('does not deadlock when called from the work of %s', async (_, run) => {
-    const { world, time, a, b } = new World();
-    const begun = new Set<string>();
-    // Each work closes both clients, while the test closes them too.
-    const works = [a, b].map((process) =>
-      run(process, async () => {
-        begun.add(process.name);
-        while (begun.size < 2) await sleep(world, 10);
-        await sleep(world, 100);
-        await Promise.all([a.close(), b.close()]);
-      }),
-    );
-    const others = [a, b].map((process) => process.lock(process.name).run(stubborn(world, 3_000)));
-    while (begun.size < 2) await time.advance(1_000);
-    const closing = Promise.all([a.close(), b.close()]);
-    await time.settled(Promise.all([closing, ...works, ...others]), 20_000);
-    // Only the Leases of elections and jobs remain, because they outlive their processes.
-    expect(world.store.names().filter((name) => !/^(e|job)-/.test(name))).toEqual([]);
-    expect([a.host.timers, b.host.timers]).toEqual([0, 0]);
-  });
+  it.each(Object.entries(WORKS))(
+    'does not deadlock when called from the work of %s',
+    async (_, run) => {
+      const { world, time, a, b } = new World();
+      const begun = new Set<string>();
+      // Each work closes both clients, while the test closes them too.
+      const works = [a, b].map((process) =>
+        run(process, async () => {
+          begun.add(process.name);
+          while (begun.size < 2) await sleep(world, 10);
+          await sleep(world, 100);
+          await Promise.all([a.close(), b.close()]);
+        }),
+      );
+      const others = [a, b].map((process) =>
+        process.lock(process.name).run(stubborn(world, 3_000)),
+      );
+      while (begun.size < 2) await time.advance(1_000);
+      const closing = Promise.all([a.close(), b.close()]);
+      await time.settled(Promise.all([closing, ...works, ...others]), 20_000);
+      // Only the Leases of elections and jobs remain, because they outlive their processes.
+      expect(world.store.names().filter((name) => !/^(e|job)-/.test(name))).toEqual([]);
+      expect([a.host.timers, b.host.timers]).toEqual([0, 0]);
+    },
+  );
 
-  it.each(Object.entries(WORKS))('does not deadlock when called from an abort listener that the work of %s awaits', async (_, run) => {
-    const { time, a } = new World();
-    const begun: AbortSignal[] = [];
-    const working = run(a, ({ signal }) => {
-      begun.push(signal);
-      return new Promise((resolve) => {
-        signal.addEventListener('abort', () => void a.close().then(resolve), { once: true });
+  it.each(Object.entries(WORKS))(
+    'does not deadlock when called from an abort listener that the work of %s awaits',
+    async (_, run) => {
+      const { time, a } = new World();
+      const begun: AbortSignal[] = [];
+      const working = run(a, ({ signal }) => {
+        begun.push(signal);
+        return new Promise((resolve) => {
+          signal.addEventListener('abort', () => void a.close().then(resolve), { once: true });
+        });
       });
-    });
-    while (begun.length === 0) await time.advance(1_000);
-    await time.settled(Promise.all([a.close(), working]), 20_000);
-    expect(a.host.timers).toBe(0);
-  });
+      while (begun.length === 0) await time.advance(1_000);
+      await time.settled(Promise.all([a.close(), working]), 20_000);
+      expect(a.host.timers).toBe(0);
+    },
+  );
 
   it.each(['exclusive', 'shared'] as const)(
     'never releases a lock (%s) while work that was granted it at the same moment is running',
@@ -251,26 +259,29 @@ describe('stopping a leader', () => {
     await time.settled(running);
   });
 
-  it.each(['by its signal', 'by closing the client'])('%s lets the work end before the next leader starts', async (how) => {
-    const { world, time, a, b } = new World();
-    const stop = new AbortController();
-    let endedAt = Number.POSITIVE_INFINITY;
-    const work = stubborn(world, 3_000);
-    const running = a.election('e').run(
-      async (term) => {
-        endedAt = await work(term);
-      },
-      { signal: stop.signal },
-    );
-    await time.advance(100);
-    const next = b.lead(b.election('e'));
-    await time.advance(100);
-    let closing: Promise<void> | undefined;
-    if (how === 'by its signal') stop.abort();
-    else closing = a.close();
-    await time.settled(next);
-    expect(time.now).toBeGreaterThanOrEqual(endedAt);
-    await time.settled(running);
-    await closing;
-  });
+  it.each(['by its signal', 'by closing the client'])(
+    '%s lets the work end before the next leader starts',
+    async (how) => {
+      const { world, time, a, b } = new World();
+      const stop = new AbortController();
+      let endedAt = Number.POSITIVE_INFINITY;
+      const work = stubborn(world, 3_000);
+      const running = a.election('e').run(
+        async (term) => {
+          endedAt = await work(term);
+        },
+        { signal: stop.signal },
+      );
+      await time.advance(100);
+      const next = b.lead(b.election('e'));
+      await time.advance(100);
+      let closing: Promise<void> | undefined;
+      if (how === 'by its signal') stop.abort();
+      else closing = a.close();
+      await time.settled(next);
+      expect(time.now).toBeGreaterThanOrEqual(endedAt);
+      await time.settled(running);
+      await closing;
+    },
+  );
 });

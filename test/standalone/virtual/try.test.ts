@@ -10,7 +10,7 @@ const withSignal = (signal?: AbortSignal) => (signal ? { signal } : {});
 const kinds: [string, Try][] = [
   ['a mutex', (process, signal) => process.lock('x').tryAcquire(withSignal(signal))],
   [
-    'a read',
+    'a read lock',
     (process, signal) => process.lock('x', { mode: 'shared' }).tryAcquire(withSignal(signal)),
   ],
   ['a permit', (process, signal) => process.locks.semaphore('x', 3).tryAcquire(withSignal(signal))],

@@ -16,12 +16,12 @@ type Take = (client: Leasehold) => Promise<Held>;
 const HELD: readonly (readonly [name: string, first: Take, next: Take])[] = [
   ['a lock', (client) => client.lock('x').acquire(), (client) => client.lock('x').acquire()],
   [
-    'a lock that is read',
+    'a read lock',
     (client) => client.readWriteLock('x').read.acquire(),
     (client) => client.readWriteLock('x').write.acquire(),
   ],
   [
-    'a lock that is written',
+    'a write lock',
     (client) => client.readWriteLock('x').write.acquire(),
     (client) => client.readWriteLock('x').read.acquire(),
   ],
