@@ -27,7 +27,7 @@ export interface ElectionOptions {
   readonly leaderLabel?: boolean;
   /**
    * A whole number from -1,000,000 to 1,000,000. A candidate asks a leader of lower priority to resign, after
-   * `preemptAfter`. By default, a candidate has no priority: it asks nobody, and nobody asks it.
+   * `preemptAfter`. By default, a candidate has no priority: it does not preempt and is not preempted.
    */
   readonly priority?: number;
   /** How long a candidate waits before it asks a leader of lower priority to resign. The default is `leaseDuration`. */
@@ -57,7 +57,7 @@ export interface StandOptions extends CampaignOptions {
   readonly value?: string;
 }
 
-/** The checked options of a candidate, with defaults filled in. Times are in milliseconds unless the name says seconds. */
+/** The validated options of a candidate, with defaults filled in. Times are in milliseconds, except `leaseSeconds`. */
 export interface ElectionSettings {
   readonly identity: string;
   readonly leaderLabel: boolean;
@@ -102,7 +102,7 @@ function timesOf(options: ElectionOptions) {
   if (leaseDuration <= renewDeadline) {
     throw unsafe(
       `leaseDuration (${String(leaseDuration)} ms) > renewDeadline (${String(renewDeadline)} ms)`,
-      'a leader would go on although another candidate may have taken over',
+      'a leader would keep working after another candidate may have taken over',
     );
   }
   if (renewDeadline <= retryPeriod * JITTER_FACTOR) {
@@ -137,9 +137,9 @@ function policyOf(options: ElectionOptions, leaseDuration: number) {
     throw invalid('healthTimeout needs health, which was not given');
   }
   const timeout = milliseconds(healthTimeout ?? '1s', 'healthTimeout');
-  if (timeout < 1) throw invalid('healthTimeout is 0: every answer would be too late');
+  if (timeout < 1) throw invalid('healthTimeout is 0: every health check would time out');
   return {
-    // A negative zero would be another one in the Lease.
+    // Adding 0 normalizes -0 to 0.
     priority: priority === undefined ? undefined : priority + 0,
     preemptAfter: milliseconds(preemptAfter ?? leaseDuration, 'preemptAfter'),
     standFor: milliseconds(standFor ?? 0, 'standFor'),
@@ -154,7 +154,7 @@ export function checkValue(value: string | undefined): void {
   const isText = typeof value === 'string' && value.isWellFormed();
   if (isText && Buffer.byteLength(value) <= MOST_VALUE_BYTES) return;
   throw invalid(
-    `a value is text of at most ${String(MOST_VALUE_BYTES)} bytes${isText ? `: this one has ${String(Buffer.byteLength(value))}; publish where to find the rest` : ''}`,
+    `a value is text of at most ${String(MOST_VALUE_BYTES)} bytes${isText ? `: this one has ${String(Buffer.byteLength(value))}; store it elsewhere and publish a reference` : ''}`,
   );
 }
 

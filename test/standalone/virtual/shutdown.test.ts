@@ -5,7 +5,7 @@ import { FAILS, endOf, on, sleep } from './world/helpers.ts';
 import { locked } from './world/locked.ts';
 import { World } from './world/world.ts';
 
-/** Work that takes `winding` milliseconds to stop once it is told. */
+/** Work that takes `winding` milliseconds to stop after its signal aborts. */
 function stubborn(world: World, winding: number) {
   return async ({ signal }: { signal: AbortSignal }): Promise<number> => {
     await firstAbort(signal);
@@ -19,7 +19,7 @@ type Run = (process: VirtualProcess, work: Work) => Promise<unknown>;
 
 const WORKS: Record<string, Run> = {
   'a lock': (process, work) => process.lock(`x-${process.name}`).run(work),
-  'a read': (process, work) => process.lock('x', { mode: 'shared' }).run(work),
+  'a read lock': (process, work) => process.lock('x', { mode: 'shared' }).run(work),
   'a semaphore': (process, work) => process.locks.semaphore('x', 2).run(work),
   'several locks': (process, work) => process.locks.lockAll([`x-${process.name}`]).run(work),
   'an election': (process, work) => process.election(`e-${process.name}`).run(work),
@@ -29,7 +29,7 @@ const WORKS: Record<string, Run> = {
 };
 
 describe('closing a client', () => {
-  it('ends, with few requests, although the API server answers reads and fails all writes', async () => {
+  it('finishes with few requests even if the API server fails all writes', async () => {
     const { world, time, a } = await locked();
     world.injectEach(({ verb }) => verb !== 'get' && verb !== 'watch', FAILS);
     const before = world.requests.length;
@@ -37,7 +37,7 @@ describe('closing a client', () => {
     expect(world.requests.length - before).toBeLessThan(200);
   });
 
-  it('leaves no session behind that was being created', async () => {
+  it('deletes a session that was still being created', async () => {
     const { world, time, a } = new World();
     world.injectEach(on('a', 'create'), { kind: 'slow', there: 100, back: 100 });
     const waiting = endOf(a.acquire('x'));
@@ -47,7 +47,7 @@ describe('closing a client', () => {
     expect(world.store.names()).toEqual([]);
   });
 
-  it('waits for seconds at most for the answer to that', async () => {
+  it('waits at most a few seconds for a session that is being created', async () => {
     const { world, time, a } = new World();
     world.inject(() => ({ kind: 'lose-request' }));
     const waiting = endOf(a.acquire('x'));
@@ -56,7 +56,7 @@ describe('closing a client', () => {
     expect(await waiting).toBe('CLOSED');
   });
 
-  it('tells the work of run(), and releases its lock only when that has ended', async () => {
+  it('aborts the work of run(), and releases its lock only after the work has ended', async () => {
     const { world, time, a, b } = new World();
     const working = a.lock('x').run(stubborn(world, 3_000));
     await time.advance(100);
@@ -70,7 +70,7 @@ describe('closing a client', () => {
     await time.settled(held.release());
   });
 
-  it('does not wait for the work that it is called by', async () => {
+  it('does not wait for the work that called close', async () => {
     const { world, time, a } = new World();
     const election = a.election('e');
     const working = a.lock('x').run(async ({ signal }) => {
@@ -82,7 +82,7 @@ describe('closing a client', () => {
     await world.closeAll(a);
   });
 
-  it('keeps the lock of work that has called it until that has ended', async () => {
+  it('keeps the lock of the work that called close until that work has ended', async () => {
     const { world, time, a, b } = new World();
     let endedAt = Number.POSITIVE_INFINITY;
     const working = a.lock('x').run(async () => {
@@ -96,43 +96,51 @@ describe('closing a client', () => {
     expect(world.store.names()).toEqual([]);
   });
 
-  it.each(Object.entries(WORKS))('never waits for itself inside of %s', async (_, run) => {
-    const { world, time, a, b } = new World();
-    const begun = new Set<string>();
-    // Each closes its own client and the other one, which somebody else closes at the same time.
-    const works = [a, b].map((process) =>
-      run(process, async () => {
-        begun.add(process.name);
-        while (begun.size < 2) await sleep(world, 10);
-        await sleep(world, 100);
-        await Promise.all([a.close(), b.close()]);
-      }),
-    );
-    const others = [a, b].map((process) => process.lock(process.name).run(stubborn(world, 3_000)));
-    while (begun.size < 2) await time.advance(1_000);
-    const closing = Promise.all([a.close(), b.close()]);
-    await time.settled(Promise.all([closing, ...works, ...others]), 20_000);
-    // What stays are the Leases of an election and of a job, which outlive their processes.
-    expect(world.store.names().filter((name) => !/^(e|job)-/.test(name))).toEqual([]);
-    expect([a.host.timers, b.host.timers]).toEqual([0, 0]);
-  });
+  it.each(Object.entries(WORKS))(
+    'does not deadlock when called from the work of %s',
+    async (_, run) => {
+      const { world, time, a, b } = new World();
+      const begun = new Set<string>();
+      // Each work closes both clients, while the test closes them too.
+      const works = [a, b].map((process) =>
+        run(process, async () => {
+          begun.add(process.name);
+          while (begun.size < 2) await sleep(world, 10);
+          await sleep(world, 100);
+          await Promise.all([a.close(), b.close()]);
+        }),
+      );
+      const others = [a, b].map((process) =>
+        process.lock(process.name).run(stubborn(world, 3_000)),
+      );
+      while (begun.size < 2) await time.advance(1_000);
+      const closing = Promise.all([a.close(), b.close()]);
+      await time.settled(Promise.all([closing, ...works, ...others]), 20_000);
+      // Only the Leases of elections and jobs remain, because they outlive their processes.
+      expect(world.store.names().filter((name) => !/^(e|job)-/.test(name))).toEqual([]);
+      expect([a.host.timers, b.host.timers]).toEqual([0, 0]);
+    },
+  );
 
-  it.each(Object.entries(WORKS))('nor where %s awaits a listener that does so', async (_, run) => {
-    const { time, a } = new World();
-    const begun: AbortSignal[] = [];
-    const working = run(a, ({ signal }) => {
-      begun.push(signal);
-      return new Promise((resolve) => {
-        signal.addEventListener('abort', () => void a.close().then(resolve), { once: true });
+  it.each(Object.entries(WORKS))(
+    'does not deadlock when called from an abort listener that the work of %s awaits',
+    async (_, run) => {
+      const { time, a } = new World();
+      const begun: AbortSignal[] = [];
+      const working = run(a, ({ signal }) => {
+        begun.push(signal);
+        return new Promise((resolve) => {
+          signal.addEventListener('abort', () => void a.close().then(resolve), { once: true });
+        });
       });
-    });
-    while (begun.length === 0) await time.advance(1_000);
-    await time.settled(Promise.all([a.close(), working]), 20_000);
-    expect(a.host.timers).toBe(0);
-  });
+      while (begun.length === 0) await time.advance(1_000);
+      await time.settled(Promise.all([a.close(), working]), 20_000);
+      expect(a.host.timers).toBe(0);
+    },
+  );
 
   it.each(['exclusive', 'shared'] as const)(
-    'never releases a lock (%s) under work that was granted it at that moment',
+    'never releases a lock (%s) while work that was granted it at the same moment is running',
     async (mode) => {
       for (let steps = 0; steps < 15; steps += 1) {
         const { world, time, a, b } = new World();
@@ -157,7 +165,7 @@ describe('closing a client', () => {
     },
   );
 
-  it('does not wait for work that has lost its lock and goes on, inside of other work either', async () => {
+  it('from inside work does not wait for other work that has lost its lock and keeps running', async () => {
     const { world, time, a } = new World();
     void a.lock('x').run(() => new Promise(() => undefined));
     const working = a.lock('y').run(() => sleep(world, 3_000).then(() => a.close()));
@@ -168,7 +176,7 @@ describe('closing a client', () => {
   });
 
   it.each(['several locks', 'a lock in which another is downgraded'])(
-    'does not wait for itself inside of work under %s of which one was lost',
+    'does not deadlock after a lock is lost, when called from work under %s',
     async (kind) => {
       const { world, time, a } = new World();
       const closing = async (): Promise<void> => {
@@ -190,7 +198,7 @@ describe('closing a client', () => {
     },
   );
 
-  it('waits inside of work for other work that closes another client', async () => {
+  it('from inside work waits for other work that is closing another client', async () => {
     const { world, time, a, b } = new World();
     const last = b.lock('z').run(() => sleep(world, 3_000));
     await time.advance(100);
@@ -208,7 +216,7 @@ describe('closing a client', () => {
     await time.settled(Promise.all([last, other, a.close()]));
   });
 
-  it('waits to the end for another client that it closes', async () => {
+  it('from the work of another client waits until it is fully closed', async () => {
     const { world, time, a, b } = new World();
     const working = a.lock('x').run(async () => {
       const other = b.lock('y').run(stubborn(world, 3_000));
@@ -220,7 +228,7 @@ describe('closing a client', () => {
     await time.settled(working, 5_000);
   });
 
-  it('tells all work at once, and does not wait for shards to be handed over before', async () => {
+  it('aborts lock work immediately, without waiting for the handover of shards', async () => {
     const { world, time, a, b } = new World();
     for (const process of [a, b]) {
       const running = process.shards.shards('orders', { count: 4 }).run(async ({ signal }) => {
@@ -236,8 +244,8 @@ describe('closing a client', () => {
   });
 });
 
-describe('ending a campaign that leads', () => {
-  it('by work that closes the client as soon as it begins lets that end first', async () => {
+describe('stopping a leader', () => {
+  it('waits for the work even if the work closes the client as its first action', async () => {
     const { world, time, a, b } = new World();
     let endedAt = Number.POSITIVE_INFINITY;
     const running = a.election('e').run(async () => {
@@ -251,26 +259,29 @@ describe('ending a campaign that leads', () => {
     await time.settled(running);
   });
 
-  it.each(['by its signal', 'by closing the client'])('%s lets the work end first', async (how) => {
-    const { world, time, a, b } = new World();
-    const stop = new AbortController();
-    let endedAt = Number.POSITIVE_INFINITY;
-    const work = stubborn(world, 3_000);
-    const running = a.election('e').run(
-      async (term) => {
-        endedAt = await work(term);
-      },
-      { signal: stop.signal },
-    );
-    await time.advance(100);
-    const next = b.lead(b.election('e'));
-    await time.advance(100);
-    let closing: Promise<void> | undefined;
-    if (how === 'by its signal') stop.abort();
-    else closing = a.close();
-    await time.settled(next);
-    expect(time.now).toBeGreaterThanOrEqual(endedAt);
-    await time.settled(running);
-    await closing;
-  });
+  it.each(['by its signal', 'by closing the client'])(
+    '%s lets the work end before the next leader starts',
+    async (how) => {
+      const { world, time, a, b } = new World();
+      const stop = new AbortController();
+      let endedAt = Number.POSITIVE_INFINITY;
+      const work = stubborn(world, 3_000);
+      const running = a.election('e').run(
+        async (term) => {
+          endedAt = await work(term);
+        },
+        { signal: stop.signal },
+      );
+      await time.advance(100);
+      const next = b.lead(b.election('e'));
+      await time.advance(100);
+      let closing: Promise<void> | undefined;
+      if (how === 'by its signal') stop.abort();
+      else closing = a.close();
+      await time.settled(next);
+      expect(time.now).toBeGreaterThanOrEqual(endedAt);
+      await time.settled(running);
+      await closing;
+    },
+  );
 });
