@@ -2,14 +2,17 @@ import type { Entry } from './entry.ts';
 import { unlessThrown } from '../util/errors.ts';
 import { parsePairs } from '../util/pairs.ts';
 
-/** A process with a `priority` that wants to lead, or leads. */
+/** A process with a `priority` that is the leader or campaigns for leadership. */
 export interface Candidate {
-  /** Its name in the Lease while it leads. */
+  /** The candidate's `holderIdentity` while it leads. */
   readonly identity: string;
   readonly priority: number;
 }
 
-/** The lock that all candidates of an election share, so that the entries of the dead are removed. */
+/**
+ * The name of the shared lock that lists the candidates of an election. A lock is used so that dead candidates are
+ * removed.
+ */
 export function candidatesOf(lease: string): string {
   return `candidates of ${lease}`;
 }

@@ -1,12 +1,12 @@
-/** A cron expression in the words of another program, and what to write instead. */
+/** The program whose cron dialect an expression uses, and the leasehold options to use instead. */
 export interface Foreign {
   readonly of: string;
-  /** The options that mean the same, as a program writes them. */
+  /** The equivalent options, as source code. */
   readonly options: string;
 }
 
 const DAYS = ['SUN', 'MON', 'TUE', 'WED', 'THU', 'FRI', 'SAT'] as const;
-/** Of seconds, minutes, hours, days of the month and months. */
+/** The highest values for seconds, minutes, hours, days of the month and months. */
 const LAST = [59, 59, 23, 31, 12] as const;
 const WORDS: Record<string, string> = {
   minutely: '* * * * *',
@@ -17,7 +17,7 @@ const WORDS: Record<string, string> = {
   yearly: '0 0 1 1 *',
 };
 
-/** Finds what only other programs write: what means something else here, and what means nothing. */
+/** Detects cron syntax of other programs that is invalid in leasehold or has a different meaning. */
 export function foreignCron(expression: string): Foreign | undefined {
   const text = expression.trim();
   const zoned = /^(?:CRON_)?TZ=(\S+)\s+(.+)$/.exec(text);
@@ -32,7 +32,7 @@ export function foreignCron(expression: string): Foreign | undefined {
   if (rate) return { of: 'AWS', options: `every: '${rate[1] ?? ''}${rate[2]?.[0] ?? ''}'` };
   const inner = /^cron\((.*)\)$/.exec(text)?.[1];
   const fields = (inner ?? text).trim().split(/\s+/);
-  // AWS has years instead of seconds, so its `?` for any day is where the hour or the month is here.
+  // AWS has a year field instead of a seconds field, so its `?` (any day) appears in our hour or month field.
   const isOfAws =
     inner ?? (fields[2]?.includes('?') || fields[4]?.includes('?') || isYear(fields[5]));
   if (fields.length === 6 && isOfAws) return { of: 'AWS', options: ofQuartz(['0', ...fields]) };
@@ -45,7 +45,10 @@ export function foreignCron(expression: string): Foreign | undefined {
   return calendar === undefined ? undefined : { of: 'systemd', options: `cron: '${calendar}'` };
 }
 
-/** Whether it has the `?` of Quartz and numbers of weekdays, which Quartz counts from SUN = 1. */
+/**
+ * Whether the weekdays are ambiguous: the expression has Quartz's `?` and numeric weekdays, which Quartz counts from
+ * SUN = 1.
+ */
 export function hasDoubtfulDays(expression: string): boolean {
   const fields = expression.trim().split(/\s+/);
   return fields.length === 6 && fields[3] === '?' && /^[1-7]/.test(fields[5] ?? '');
@@ -72,7 +75,7 @@ function ofQuartz([second = '0', ...fields]: readonly string[]): string {
   return `cron: '${line}'${years === '*' ? '' : ', in every year'}`;
 }
 
-/** Jenkins chooses a number by the name of the job. */
+/** Replaces Jenkins's `H`, a hash of the job name, with a fixed number. */
 function ofJenkins(field: string, index: number): string {
   const first = index < 2 ? '0' : '1';
   return field.replace(

@@ -3,14 +3,14 @@ import { mayHoldBeside } from './mode.ts';
 import type { Resizing } from './permits.ts';
 import type { Wait } from './waits.ts';
 
-/** A lock with the entries of living sessions. */
+/** A lock with the entries of its live sessions. */
 export interface ContendedLock {
   readonly namespace: string;
-  /** Name of its Lease. */
+  /** The name of the lock's Lease. */
   readonly lease: string;
   readonly name: string;
   readonly holders: readonly Entry[];
-  /** In the order of grants. */
+  /** In the order in which the waiters will be granted the lock. */
   readonly queue: readonly Entry[];
   readonly resized: Resizing | undefined;
 }
@@ -33,14 +33,14 @@ export interface Participant {
 export type Cycle = readonly [Participant, ...Participant[]];
 
 /**
- * The graph of who waits for whom, reduced to the waiters that are stuck. A waiter can proceed if it would get its
- * lock after all others that can proceed have released theirs, and no stuck waiter is before it. The rest is stuck
- * until somebody gives up; see Holt, "Some deadlock properties of computer systems" (1972).
+ * The wait-for graph, reduced to the waiters that are stuck. A waiter can proceed if no stuck waiter is ahead of it,
+ * and it would get its lock once all others that can proceed have released theirs. The rest are stuck until one of them
+ * gives up; see Holt, "Some deadlock properties of computer systems" (1972).
  */
 export class WaitGraph {
   readonly #locks = new Map<string, ContendedLock>();
   readonly #waits: readonly HeldUp[];
-  /** By attempt id of a hold: the waits during which it is kept. */
+  /** For the attempt id of each hold: the waits during which that hold is not released. */
   readonly #during = new Map<string, HeldUp[]>();
   /** Attempts that are stuck, as holders or in a queue. */
   readonly #stuck = new Set<string>();
@@ -105,7 +105,7 @@ export class WaitGraph {
       members.unshift({ wait: to, holds: step.over, waitsFor });
       to = step.from;
     } while (to !== wait);
-    // Start with the session that was asked for.
+    // Rotate the cycle so that it starts with the given wait.
     const [first, ...others] = [...members.slice(-1), ...members.slice(0, -1)];
     return first && [first, ...others];
   }

@@ -25,7 +25,7 @@ import {
  * other languages can take part. Every function here keeps fields and annotations that it does not know.
  */
 
-/** Annotations that end with a term, or with a change of leaders. */
+/** Annotations that are removed when a term ends or the leader changes. */
 const NO_REQUESTS = {
   [TRANSFER_ANNOTATION]: undefined,
   [RESIGN_ANNOTATION]: undefined,
@@ -39,7 +39,7 @@ const NO_NOTES = {
   [PRIORITY_ANNOTATION]: undefined,
 };
 
-/** Whether nobody leads. For client-go, null and the empty string mean the same. */
+/** Whether the election has no leader. client-go treats null and the empty string alike. */
 export function isFree(lease: Lease): boolean {
   return !lease.spec?.holderIdentity;
 }
@@ -82,7 +82,10 @@ export function renewed(lease: Lease, seconds: number, now: string): Lease {
   return withSpec(lease, { leaseDurationSeconds: seconds, renewTime: now });
 }
 
-/** The Lease after its leader has released it. Leasehold candidates other than `transferTo` leave it alone for a while. */
+/**
+ * The Lease after its leader has released it. Leasehold candidates other than `transferTo` wait briefly before they
+ * take it.
+ */
 export function released(
   lease: Lease,
   now: string,
@@ -104,24 +107,29 @@ export function transferTarget(lease: Lease): string | undefined {
   return isFree(lease) ? lease.metadata.annotations?.[TRANSFER_ANNOTATION] : undefined;
 }
 
-/** The released Lease of a leader that does not stand again, and for how long that was a candidate. */
+/**
+ * Records in a released Lease how long its leader was a candidate. Only a leader that will not campaign again writes
+ * this.
+ */
 export function withStood(lease: Lease, milliseconds: number): Lease {
   const seconds = String(Math.floor(milliseconds / 1_000));
   return annotated(lease, { [STOOD_ANNOTATION]: seconds });
 }
 
-/** For how many milliseconds the last leader was a candidate; undefined if it stands again. */
+/** How long the last leader was a candidate, in ms; undefined if it campaigns again. */
 export function lastStood(lease: Lease): number | undefined {
   const seconds = isFree(lease) ? lease.metadata.annotations?.[STOOD_ANNOTATION] : undefined;
   return /^[0-9]{1,10}$/.test(seconds ?? '') ? Number(seconds) * 1_000 : undefined;
 }
 
-/** Whether the Lease counts terms or says when one began. Heartbeats of nodes and others do neither. */
+/**
+ * Whether the Lease has `leaseTransitions` or `acquireTime`. Heartbeat Leases, such as those of nodes, have neither.
+ */
 export function hasTerms({ spec }: Lease): boolean {
   return typeof spec?.leaseTransitions === 'number' || Boolean(spec?.acquireTime);
 }
 
-/** Names a term: by the leader, and by how often the Lease has changed hands. */
+/** Identifies a term by its leader and `leaseTransitions`. */
 export function termOf(lease: Lease): string {
   const { holderIdentity, leaseTransitions } = lease.spec ?? {};
   return `${holderIdentity ?? ''}/${String(leaseTransitions ?? 0)}`;
@@ -144,7 +152,10 @@ export function withPublished(lease: Lease, { value, priority }: Published): Lea
   });
 }
 
-/** What the leader of the present term publishes. Candidates of other libraries leave what earlier ones did. */
+/**
+ * The values that the current leader has published. Values from earlier terms are ignored: other libraries do not
+ * remove them.
+ */
 export function publishedIn(lease: Lease): Published {
   const annotations = lease.metadata.annotations ?? {};
   if (isFree(lease) || annotations[TERM_ANNOTATION] !== exactTermOf(lease)) return {};
@@ -154,7 +165,7 @@ export function publishedIn(lease: Lease): Published {
   };
 }
 
-/** With `acquireTime`, as a Lease that was deleted and created again counts its transitions from 0. */
+/** Includes `acquireTime`, because a Lease that was deleted and recreated counts its transitions from 0. */
 function exactTermOf(lease: Lease): string {
   return `${termOf(lease)}/${lease.spec?.acquireTime ?? ''}`;
 }
@@ -165,7 +176,10 @@ export function withPrincipal(lease: Lease, principal: string | undefined): Leas
     : annotated(lease, { [HOLDER_PRINCIPAL_ANNOTATION]: principal });
 }
 
-/** Says whether programs in other containers rely on the leader. Otherwise a container that a person has named stays. */
+/**
+ * Sets or clears the marker that programs in other containers rely on the leader. Without the marker, a container name
+ * set by hand is kept.
+ */
 export function withContainer(lease: Lease, container: string | undefined): Lease {
   const isForOthers = container === ANY_CONTAINER;
   if (!isForOthers && lease.metadata.annotations?.[CONTAINER_ANNOTATION] !== ANY_CONTAINER)
@@ -173,7 +187,7 @@ export function withContainer(lease: Lease, container: string | undefined): Leas
   return annotated(lease, { [CONTAINER_ANNOTATION]: isForOthers ? ANY_CONTAINER : undefined });
 }
 
-/** The Lease with the label by which the operator labels the leader's Pod. */
+/** Adds the label that makes the operator label the leader's Pod. */
 export function withLeaderLabel(lease: Lease): Lease {
   const labels = { ...lease.metadata.labels, [LEADER_LABEL_LABEL]: ENABLED };
   return { ...lease, metadata: { ...lease.metadata, labels } };
@@ -183,21 +197,21 @@ export interface ResignRequest {
   readonly transferTo: string | undefined;
 }
 
-/** The Lease with a request to the leader of the present term to resign, in favour of `to` if given. */
+/** Adds a request that the current leader resign, in favor of `to` if given. */
 export function withResignRequest(lease: Lease, to?: string): Lease {
   const request = { [RESIGN_ANNOTATION]: termOf(lease), [RESIGN_TO_ANNOTATION]: to };
   return annotated(lease, { ...NO_REQUESTS, ...request });
 }
 
-/** The request to the leader of the present term; undefined if there is none, or one for another term. */
+/** The resign request for the current term; undefined if there is none, or it is for another term. */
 export function resignRequest(lease: Lease): ResignRequest | undefined {
   const annotations = lease.metadata.annotations ?? {};
   if (isFree(lease) || annotations[RESIGN_ANNOTATION] !== termOf(lease)) return undefined;
-  // People who write it by hand may leave it empty.
+  // The annotation may be empty if it was written by hand.
   return { transferTo: annotations[RESIGN_TO_ANNOTATION] || undefined };
 }
 
-/** For how many milliseconds the leader need not renew, as the Lease states it: at least one second. */
+/** The Lease's `leaseDurationSeconds` in ms, and at least one second. */
 export function statedDuration(lease: Lease, fallbackSeconds: number): number {
   const seconds = lease.spec?.leaseDurationSeconds ?? fallbackSeconds;
   return Math.max(1, seconds) * 1_000;

@@ -2,30 +2,30 @@ import type { Mode } from './mode.ts';
 import { formatPairs, parsePairs } from '../util/pairs.ts';
 
 /**
- * One attempt's line in a lock record: an annotation `holder.leasehold.dev/<attempt id>` or
- * `queue.leasehold.dev/<attempt id>` whose value is `key=value` pairs parted by single spaces.
+ * One attempt in a lock record: an annotation `holder.leasehold.dev/<attempt id>` or `queue.leasehold.dev/<attempt id>`
+ * whose value is `key=value` pairs separated by single spaces.
  */
 export interface Entry {
   /** The attempt id: the session's suffix and a counter. */
   readonly id: string;
-  /** The format's version. An entry of a newer one is waited for and never touched. */
+  /** The format version. Clients wait for an entry of a newer version, and never modify it. */
   readonly version: number;
   readonly session: string;
   readonly sessionUid: string;
-  /** Seconds. */
+  /** In seconds. */
   readonly ttl: number;
   readonly mode: string;
-  /** How many permits it is for; 1 unless its mode is `permit`. */
+  /** The number of permits that the entry takes; 1 unless its mode is `permit`. */
   readonly weight: number;
-  /** In mode `permit`: how many permits there are in all, as its owner states it. */
+  /** In mode `permit`: the total number of permits, as stated by the entry's owner. */
   readonly of: number | undefined;
-  /** How many seconds the entry counts after the death of its owner; see `formats/lock-delay`. */
+  /** How many seconds the entry stays after the death of its owner; see `lock-delay.ts`. */
   readonly lockDelay: number;
-  /** Of a waiter: the resourceVersion that its owner read first. It orders the queue. */
+  /** For a waiter: the resourceVersion at which its owner first read the record. The queue is sorted by it. */
   readonly seen: bigint | undefined;
-  /** Of a holder: the fencing token. The entry of the lock's creator lacks it until the record is first rewritten. */
+  /** For a holder: the fencing token. The entry of the lock's creator lacks it until the record is first rewritten. */
   readonly fence: bigint | undefined;
-  /** Since when it waits or holds, by its own clock: milliseconds since the epoch. For people only. */
+  /** When the wait or hold started, as Unix time in ms by the owner's clock. For display only. */
   readonly since: number | undefined;
   /** The value as it was read. Rewriting the entry keeps the keys that this version does not know. */
   readonly text: string;
@@ -33,10 +33,10 @@ export interface Entry {
 
 export const FORMAT_VERSION = 1;
 const MOST_TTL = 2_147_483_647;
-/** Seconds. Longer delays in a record are cut to this, so that no dead process keeps a lock for longer. */
+/** In seconds. Longer delays in a record are capped, so that a dead process cannot block a lock for longer. */
 export const MOST_LOCK_DELAY = 3_600;
 const ID = /^[0-9a-z]+-[0-9]+$/;
-/** The last entries that were read, by id: each change of a lock sends all entries again, and most are the same. */
+/** A cache of parsed entries by id. Each change of a lock delivers all entries again, and most are unchanged. */
 const recent = new Map<string, Entry>();
 const MOST_RECENT = 256;
 
@@ -44,7 +44,7 @@ export function attemptId(sessionSuffix: string, counter: number): string {
   return `${sessionSuffix}-${String(counter)}`;
 }
 
-/** The annotation's value for a new attempt, which waits if there is `seen`, and otherwise holds. */
+/** Formats the annotation value for a new attempt: a waiter if `seen` is set, otherwise a holder. */
 export function formatEntry(entry: {
   session: string;
   sessionUid: string;
@@ -52,16 +52,16 @@ export function formatEntry(entry: {
   mode: Mode;
   weight?: number | undefined;
   of?: number | undefined;
-  /** Further pairs, parted by single spaces. */
+  /** Additional pairs, separated by single spaces. */
   more?: string | undefined;
-  /** See `formats/metadata`. */
+  /** The application's metadata; see `metadata.ts`. */
   data?: string | undefined;
-  /** Seconds. */
+  /** In seconds. */
   lockDelay?: number | undefined;
   seen?: bigint;
-  /** For the guard. */
+  /** The writer's identity, which the guard (admission policy) checks. */
   principal?: string | undefined;
-  /** A MicroTime. */
+  /** A Kubernetes MicroTime. */
   since: string;
 }): string {
   const { session, sessionUid: uid, ttl, mode, weight, of, more, data, principal, seen } = entry;
@@ -71,7 +71,10 @@ export function formatEntry(entry: {
   return parts.filter((part) => part !== undefined).join(' ');
 }
 
-/** The value of `since` for a MicroTime, cut to the second: each byte is sent to everybody who watches the lock. */
+/**
+ * Truncates a MicroTime to the second for `since`. Short entries matter, because every watcher of the lock receives
+ * them.
+ */
 export function sinceText(microTime: string): string {
   return `${microTime.slice(0, 19)}Z`;
 }
@@ -125,7 +128,7 @@ function readEntry(id: string, text: string): Entry | undefined {
   };
 }
 
-/** Undefined if these are no numbers, or if it wants more permits than there are. */
+/** Returns undefined if a value is not a number, or the weight exceeds the number of permits. */
 function permitsOf(
   mode: string,
   weightText: string | undefined,
@@ -137,7 +140,7 @@ function permitsOf(
   return weight !== undefined && of !== undefined && weight <= of ? { weight, of } : undefined;
 }
 
-/** Undefined if it is something else, or more than 2,147,483,647. */
+/** Returns undefined unless the text is an integer from 1 to 2,147,483,647. */
 export function positiveInteger(text: string | undefined): number | undefined {
   if (text === undefined || !/^[1-9][0-9]{0,9}$/.test(text)) return undefined;
   const value = Number(text);

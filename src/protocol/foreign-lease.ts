@@ -10,10 +10,10 @@ const USERS: Readonly<Record<string, string>> = {
 };
 
 /**
- * The error for a Lease that belongs to something else. It advises nobody to delete the Lease: without it, a job can run a
- * tick twice, and a counter repeats its numbers.
+ * The error for a Lease that is used for another purpose. It does not suggest deleting the Lease: that could make a job
+ * run a tick twice, or a counter repeat its numbers.
  *
- * @param wanted - what the caller took it for, such as `lock`
+ * @param wanted - what the caller expected the Lease to be, such as `lock`
  */
 export function foreignLease(lease: Lease, wanted: string): LeaseholdError {
   const { name, namespace } = lease.metadata;

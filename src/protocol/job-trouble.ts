@@ -3,25 +3,31 @@ import { LATE_MS, nextTry } from './occasion.ts';
 import { isPaused, type LastRun, type ScheduleRecord } from './schedule.ts';
 import { ticksOf } from './ticks.ts';
 
-/** The parts of a schedule that tell whether its job is in trouble. */
+/** The fields of a schedule that determine whether its job has a problem. */
 interface Job extends Pick<ScheduleRecord, 'plan' | 'run' | 'last' | 'earlier' | 'pausing'> {
-  /** When its Lease was created: milliseconds since the epoch. */
+  /** When the job's Lease was created, as Unix time in ms. */
   readonly createdAt: number | undefined;
 }
 
-/** `late`: no process begins a tick. `paused`: a pause has skipped a tick. `failing`: the last run failed for good. */
+/**
+ * `late`: no process has started a due tick. `paused`: a tick was skipped by a pause. `failing`: the last run failed
+ * and has no retry left.
+ */
 export interface JobTrouble {
   readonly kind: 'late' | 'paused' | 'failing';
-  /** The first tick that was missed, or when the first of the known runs failed: milliseconds since the epoch. */
+  /** The first missed tick, or when the first of the known failed runs ended, as Unix time in ms. */
   readonly since: number;
 }
 
-/** It is no trouble before this time, which may be in the future. */
+/** A problem that applies only from the time `from`, which may be in the future. */
 export interface ComingTrouble extends JobTrouble {
   readonly from: number;
 }
 
-/** The troubles of a job until its Lease changes, so that nobody has to compute ticks again and again. */
+/**
+ * The problems that a job has or will have unless its Lease changes. Callers can cache them instead of recomputing
+ * ticks.
+ */
 export function comingTroubles(job: Job): ComingTrouble[] {
   const due = dueTick(job);
   const kind = isPaused(job) ? 'paused' : 'late';
@@ -32,7 +38,7 @@ export function comingTroubles(job: Job): ComingTrouble[] {
   ];
 }
 
-/** The first tick that no process has begun, although it could. It may be in the future. */
+/** The first tick that a process could start but none has started. It may be in the future. */
 function dueTick({ plan, run, last, pausing, createdAt }: Job): number | undefined {
   const latest = run ?? last;
   // Ticks during a pause stay skipped after it.
@@ -40,7 +46,7 @@ function dueTick({ plan, run, last, pausing, createdAt }: Job): number | undefin
   const begins = latest ? latest.began + (plan?.atLeast ?? 0) : createdAt;
   const known = [latest?.tick, endOf(run, last), begins, changed].filter((at) => at !== undefined);
   if (!plan || known.length === 0) return undefined;
-  // Somebody may have edited the plan so that it cannot be read.
+  // The plan may be invalid after a manual edit.
   return unlessThrown(() => ticksOf(plan).next(Math.max(...known)));
 }
 
@@ -49,7 +55,10 @@ function endOf(run: ScheduleRecord['run'], last: LastRun | undefined): number | 
   return run ? run.began + run.atMost : (last?.ended ?? last?.began);
 }
 
-/** Since when all known runs have failed, up to the last one. In the future if the last one may be tried again until then. */
+/**
+ * When the current series of failed runs started. If the last run may still be retried, returns the end of its retry
+ * window instead.
+ */
 function failedSince({ plan, last, earlier, pausing }: Job): number | undefined {
   if (!plan || !last) return undefined;
   const runs = [last, ...earlier];

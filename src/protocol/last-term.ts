@@ -2,14 +2,14 @@ import { moment, objectOf, optional, text, whole } from '../util/json-fields.ts'
 import { LAST_TERM_ANNOTATION, type Lease } from './lease.ts';
 
 /**
- * Why a term ended. `asked`: the leader was asked to resign. `stopped`: its process stopped in good order. `ended`: a
- * supervisor or the operator saw that its process had ended. `forced`: a person released the Lease. `silent`: it did not
- * renew, and another candidate took over. Later versions may have more.
+ * Why a term ended. `asked`: the leader was asked to resign. `stopped`: its process shut down gracefully. `ended`: a
+ * supervisor or the operator saw that its process had exited. `forced`: an administrator released the Lease. `silent`:
+ * it did not renew, and another candidate took over. Later versions may add values.
  */
 export type TermEnding =
   'resigned' | 'asked' | 'unhealthy' | 'stopped' | 'ended' | 'forced' | 'silent';
 
-/** The term before the present one, or the last one if nobody leads. Milliseconds since the epoch, by the writers' clocks. */
+/** The previous term, or the last one if there is no leader. Times are Unix time in ms, by the writers' clocks. */
 export interface LastTerm {
   readonly leader: string;
   readonly since: number | undefined;
@@ -27,7 +27,7 @@ export function lastTermNote(
   return { [LAST_TERM_ANNOTATION]: JSON.stringify(note) };
 }
 
-/** Undefined if the Lease does not say it. Other libraries keep what was said of an earlier term. */
+/** Returns undefined if the annotation is missing or describes an older term, as other libraries do not update it. */
 export function lastTerm({ metadata, spec }: Lease): LastTerm | undefined {
   const changes = spec?.leaseTransitions ?? 0;
   const term = spec?.holderIdentity ? changes - 1 : changes;

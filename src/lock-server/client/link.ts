@@ -11,25 +11,28 @@ import {
 import type { Channel, Endpoint } from '../server/network.ts';
 import type { Introduction, Service } from './service.ts';
 
-/** Within the ttl a client says at least so many times that it lives. */
+/** Minimum number of heartbeats that a client sends per TTL. */
 const BEATS = 6;
-/** A server that has not said welcome by then may never have got the introduction. */
+/** Timeout for the server's `welcome`. The `hi` message may have been lost. */
 const WELCOME_MS = 3_000;
 const FIRST_RETRY_MS = 20;
 const MOST_RETRY_MS = 1_000;
-/** A server that ends closes the connection after the goodbye. */
+/** Timeout for the server to close the connection after `bye`. */
 const GOODBYE_MS = 500;
 
-/** The connection of this process to one server. It is made anew until {@link end}, or as long as the server is a member. */
+/**
+ * The connection of this process to one lock server. It reconnects until {@link end} is called or the server leaves the
+ * service.
+ */
 export class Link {
   readonly endpoint: Endpoint;
-  /** For how long the server counts this client after its last message: milliseconds. */
+  /** How long the server keeps this client's locks after its last message, in ms. */
   ttl = 0;
-  /** Why the last connection has ended, or could not be made. */
+  /** Why the last connection closed or could not be opened. */
   trouble: string | undefined;
-  /** Whether the server belongs to the service, as far as its Leases say. */
+  /** Whether the service's member list contains this server. */
   isMember = true;
-  /** What the server has said before it ended the last connection. */
+  /** The reason that the server sent before it closed the last connection. */
   refusal: string | undefined;
   readonly #service: Service;
   readonly #parts: Parts;
@@ -38,7 +41,7 @@ export class Link {
   #lines = new Lines();
   #out = '';
   #beat = 0;
-  /** When each beat was sent that has no answer yet. */
+  /** Send times of the heartbeats that have no response yet, by heartbeat number. */
   readonly #beats = new Map<number, number>();
   #cancelBeat: () => void = () => undefined;
   #cancelDial: () => void = () => undefined;
@@ -56,17 +59,17 @@ export class Link {
     this.#dial();
   }
 
-  /** Whether there is a connection, or one is being made. */
+  /** Whether the connection is open or being opened. */
   get isConnected(): boolean {
     return this.#channel !== undefined;
   }
 
-  /** Whether the server knows this client. */
+  /** Whether the server has authenticated this client on the current connection. */
   get isReady(): boolean {
     return this.ttl > 0 && this.#channel !== undefined;
   }
 
-  /** Sends a message, together with others of the same moment, up to {@link ENOUGH}. */
+  /** Sends a message. Messages of the same event loop turn are batched, up to {@link FLUSH_THRESHOLD}. */
   send(message: FromClient): void {
     if (!this.#channel) return;
     if (this.#out === '') atLast(this.#flush);
@@ -74,14 +77,14 @@ export class Link {
     if (this.#out.length >= ENOUGH) this.#flush();
   }
 
-  /** Says that this client lives, and finds out what the server still confirms. */
+  /** Sends a heartbeat. The response lists the partitions whose validity it extends. */
   beat(): void {
     this.#beat += 1;
     this.#beats.set(this.#beat, this.#parts.clock.now());
     this.send(['beat', this.#beat]);
   }
 
-  /** @returns undefined if the connection ends before there is an answer */
+  /** @returns undefined if the connection closes before the response arrives */
   query(question: Question): Promise<unknown> {
     if (!this.isReady) return Promise.resolve(undefined);
     this.#questions += 1;
@@ -91,9 +94,9 @@ export class Link {
   }
 
   /**
-   * Says goodbye, after everything was dropped, and ends the connection.
+   * Sends `bye` and closes the connection. The client must have dropped all its holds before.
    *
-   * @returns whether the server has heard it
+   * @returns whether the server received the `bye`
    */
   async end(): Promise<boolean> {
     this.retire();
@@ -190,7 +193,8 @@ export class Link {
         const sentAt = this.#beats.get(message[1]);
         this.#beats.delete(message[1]);
         if (sentAt === undefined) break;
-        // Only now: one that is refused soon after its welcome would come again at once, for ever.
+        // Reset the backoff only after a heartbeat. Otherwise a client that is rejected right after `welcome` would
+        // reconnect in a tight loop.
         this.#retry = FIRST_RETRY_MS;
         for (const [partition, epoch] of message[2]) {
           this.#service.confirmed(this, partition, epoch, sentAt);
@@ -213,7 +217,7 @@ export class Link {
     this.#cancelBeat = clock.schedule(every, () => {
       const now = clock.now();
       const [oldest = now] = this.#beats.values();
-      // After a pause of this process, the answer may have arrived, and is read only after this.
+      // After a pause of this process, the response may have arrived but is read only after this timer has run.
       const isLate = now - due > every / 4;
       if (now - oldest > every / 2 && !isLate) {
         this.#giveUp();
@@ -224,7 +228,7 @@ export class Link {
     });
   }
 
-  /** Another connection may have better luck. */
+  /** Closes an unresponsive connection, so that the client reconnects. */
   #giveUp(): void {
     this.#channel?.destroy();
     this.#closed('the server does not answer');

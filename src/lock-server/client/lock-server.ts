@@ -18,15 +18,14 @@ import type { Wish } from './want.ts';
 const MOST_NAME = 1_024;
 
 /**
- * The locks of the servers that run as `leasehold server NAME`, in their memory. A lock here and one of
- * `leasehold.lock` with the same name are different locks. See `docs/lock-server.md`. Create it with
- * {@link Leasehold.server}.
+ * A client for the in-memory locks of the servers that run as `leasehold server NAME`. These locks are independent of
+ * `leasehold.lock` locks with the same name. See `docs/lock-server.md`. Create it with {@link Leasehold.server}.
  */
 export class LockServer {
   readonly name: string;
   readonly #service: Service;
   readonly #pass: <T extends object>(lock: T) => T;
-  /** Tells the locks of one client from those of another. */
+  /** Distinguishes the locks of this client from those of other clients in the process. */
   readonly #place: string;
 
   /** @internal */
@@ -37,13 +36,13 @@ export class LockServer {
     this.#pass = pass;
   }
 
-  /** Returns the lock with this name, as {@link Leasehold.lock}. */
+  /** Returns the lock with this name, like {@link Leasehold.lock}. */
   lock(name: string, options: { readonly lockDelay?: never } = {}): Lock {
     refuseLockDelay(options);
     return this.#pass(this.#lock(name, 'exclusive'));
   }
 
-  /** Returns the read-write lock with this name, as {@link Leasehold.readWriteLock}. */
+  /** Returns the read-write lock with this name, like {@link Leasehold.readWriteLock}. */
   readWriteLock(name: string, options: { readonly lockDelay?: never } = {}): ReadWriteLock {
     refuseLockDelay(options);
     const [read, write] = [this.#lock(name, 'shared'), this.#lock(name, 'exclusive')];
@@ -51,7 +50,7 @@ export class LockServer {
   }
 
   /**
-   * Returns the semaphore with this name, as {@link Leasehold.semaphore}, but `resize` cannot change the number of
+   * Returns the semaphore with this name, like {@link Leasehold.semaphore}, but `resize` cannot change the number of
    * permits.
    */
   semaphore(name: string, options: { readonly permits: number }): Semaphore {
@@ -73,7 +72,7 @@ export class LockServer {
     return this.#service.reach(lock);
   }
 
-  /** @internal For people: see `server/questions.ts`. */
+  /** @internal Sends an admin query: see `server/queries.ts`. */
   query<Q extends Question>(question: Q, where: string | number): Promise<Told[Q['what']]> {
     return this.#service.query(question, where);
   }
@@ -84,7 +83,7 @@ export class LockServer {
   }
 }
 
-/** One lock of a server, for {@link Lock} and {@link Semaphore}. */
+/** The backend of a {@link Lock} or {@link Semaphore} that a lock server grants. */
 class ServedLock implements LockBackend, Granter {
   readonly grantedBy: string;
   readonly parts: Parts;

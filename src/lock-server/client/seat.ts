@@ -9,18 +9,22 @@ import type { Link } from './link.ts';
 import type { Service } from './service.ts';
 import { Want, type Settle, type Wish } from './want.ts';
 
-/** The part of the ttl in which an answer counts, from when its question was sent. */
+/** Fraction of the TTL by which a response extends validity, measured from when the request was sent. */
 const COUNTS = 0.8;
-/** A try fails if no server of the partition is reached within this time. */
+/** `tryAcquire` fails if the partition's owner is not reached within this time. */
 const TRY_PATIENCE_MS = 5_000;
 
 const CLOSE_MS = 1_000;
-/** Once a map is old, V8 keeps its deleted entries until a full collection. Copying these costs a fifth of a busy client's time. */
+/**
+ * V8 keeps the deleted entries of a long-lived Map until a full garbage collection. Copying them costs a busy client a
+ * fifth of its time, so the Map is replaced after this many deletions.
+ */
 const FRESH_MAP_AFTER = 64;
 
 /**
- * What this process wants and holds in one partition of a service, and how far it may rely on that. It is attached to the
- * server that owns the partition as long as a connection to that lasts. Its hello tells a server everything anew.
+ * Tracks the holds and waits of this process in one partition of a service, and how long the holds are valid. It is
+ * attached to the partition's owner while the connection to that server is open. On each attach, a `hello` message
+ * sends the full state to the server.
  */
 export class Seat {
   readonly number: number;
@@ -31,14 +35,16 @@ export class Seat {
   #pendingLink: Link | undefined;
   readonly #gracePeriods: GracePeriods;
   #wants = new Map<number, Want>();
-  /** How many have ended since that map was made. */
+  /** Number of attempts that have finished since the map of attempts was created. */
   #ended = 0;
   #detachedAt = -Infinity;
   #epoch = 0;
   #helloAt = 0;
-  /** Whether the server has answered the last hello. What it said before that concerns an earlier one. */
+  /**
+   * Whether the server has acknowledged the last hello. Messages before the acknowledgement belong to an earlier hello.
+   */
   #isHeard = false;
-  /** Those that the last hello has left out. */
+  /** Attempts that the last hello omitted, which makes the server free them. */
   #leftOut: readonly Want[] = [];
   #validUntil = -Infinity;
   /** The earliest time at which a server may expire the holds of this client. */
@@ -62,7 +68,10 @@ export class Seat {
     return this.#wants.size === 0;
   }
 
-  /** Since when somebody waits here without a server; undefined if nobody does. */
+  /**
+   * Since when a caller has been waiting while the partition has no reachable owner; undefined if no such caller
+   * exists.
+   */
   get unansweredSince(): number | undefined {
     if (this.link) return undefined;
     for (const { state, caller, isTry } of this.#wants.values()) {
@@ -72,7 +81,7 @@ export class Seat {
     return undefined;
   }
 
-  /** Until when the holds count, by the clock of this process, unless a server confirms them again. */
+  /** When the holds expire unless a server confirms them again, by the clock of this process. */
   get validUntil(): number {
     return Math.min(this.#validUntil, this.service.sessionValidUntil);
   }
@@ -84,7 +93,7 @@ export class Seat {
     return false;
   }
 
-  /** Asks for a lock until the returned function is called. */
+  /** Requests a lock. The returned function cancels the request. */
   wait(wish: Wish, caller: Caller, settle: Settle, reject: (error: unknown) => void): Leave {
     const want = this.#want(wish, caller, { settle, reject }, false);
     if (this.link) this.#request(want);
@@ -114,13 +123,13 @@ export class Seat {
     });
   }
 
-  /** Who holds a lock that this process waits for: servers do not tell which other process. */
+  /** Describes the holder of a lock, for error messages. Servers do not report which other process holds it. */
   heldBy(lock: string): string {
     const own = [...this.#those('holds')].find(({ name }) => name === lock);
     return own?.hold ? heldHere(own.hold) : 'another process holds it';
   }
 
-  /** Whether the server has said that the lock is taken, or that this process has it. */
+  /** Whether the server has responded to a request for this lock, by queuing or granting it. */
   hasAnswered(lock: string): boolean {
     if (!this.link) return false;
     for (const { name, hasQueued, state } of this.#wants.values()) {
@@ -129,9 +138,9 @@ export class Seat {
     return false;
   }
 
-  /** A server owns the partition now. */
+  /** Attaches to the server that has announced that it owns the partition. */
   attach(link: Link, epoch: number): void {
-    // An owner from before may be heard of late.
+    // Ignore a delayed announcement from a previous owner.
     if ((this.link ?? this.#pendingLink) && epoch < this.#epoch) return;
     if (this.clock.now() >= this.validUntil) this.#expire();
     this.#epoch = epoch;
@@ -150,7 +159,7 @@ export class Seat {
     this.#hello(link);
   }
 
-  /** The connection has ended, or the server does not own the partition any more. */
+  /** Called when the connection has closed, or the server no longer owns the partition. */
   detach(link: Link): void {
     if (this.#pendingLink === link) this.#pendingLink = undefined;
     if (this.link !== link) return;
@@ -161,10 +170,12 @@ export class Seat {
     if (this.unansweredSince !== undefined) this.service.silence.begin();
   }
 
-  /** The server has read something that was sent at that time, and still owned the partition in this epoch. */
+  /**
+   * Extends validity: the server has received a message sent at `sentAt`, and still owned the partition in this epoch.
+   */
   confirmed(sentAt: number, epoch: number): void {
     if (!this.link || epoch !== this.#epoch || !this.#isHeard) return;
-    // An expired hold stays lost, also if the answer comes before the timer.
+    // An expired hold stays lost, even if the response arrives before the expiry timer fires.
     if (this.clock.now() >= this.validUntil) this.#expire();
     this.#validUntil = Math.max(this.#validUntil, sentAt + COUNTS * this.link.ttl);
     this.#expiresAt = Math.max(this.#expiresAt, sentAt + this.link.ttl);
@@ -182,7 +193,7 @@ export class Seat {
         this.#lost(number, 'another server has taken over, and did not hear of it in time');
       for (const want of this.#leftOut) this.#over(want, true);
       this.#leftOut = [];
-      // The request may have been lost, or its answer.
+      // Resend pending downgrades: the request or its response may have been lost.
       for (const want of this.#wants.values()) if (want.onShared) this.#share(want);
       return;
     }
@@ -249,10 +260,10 @@ export class Seat {
   }
 
   /**
-   * Loses all holds with the session, and detaches from its connection. Callers keep waiting, and the hello of the next
-   * session requests their locks again.
+   * Marks all holds as lost when the session ends, and detaches from the session's connection. Callers keep waiting,
+   * and the hello of the next session requests their locks again.
    *
-   * @param isRevoked - others may already treat the session as dead, so a grace period would protect nothing
+   * @param isRevoked - other processes may already treat the session as dead, so a grace period would protect nothing
    * @returns resolves when the grace periods of the holds have ended
    */
   endSession(reason: string, isRevoked: boolean): Promise<void> {
@@ -278,14 +289,15 @@ export class Seat {
     }
   }
 
-  /** Releases the holds when the work under them has ended. */
+  /** Rejects all waiters, and releases each hold when the work under it has ended. */
   async close(reason: LeaseholdError): Promise<void> {
     this.#isClosing = true;
     this.refuseWaits(reason);
-    // Work may close the client in its first step: only after that step its hold knows of the work.
+    // The work callback may close the client synchronously. Yield first, because the hold registers the work only after
+    // the callback returns.
     await Promise.resolve();
     await this.#closeHolds(reason);
-    // What work has downgraded meanwhile.
+    // Close again: the work may have created new holds by downgrading in the meantime.
     await this.#closeHolds(reason);
     // Closing releases a hold outside of `run` at once, whether it is lost or not.
     this.#gracePeriods.endWhere((hold) => !hold.isWorkRunning && !hold.isDelegated);
@@ -294,7 +306,7 @@ export class Seat {
 
   async #closeHolds(reason: LeaseholdError): Promise<void> {
     const close = async (want: Want): Promise<void> => {
-      // A downgrade makes another hold of it.
+      // Wait for a pending downgrade, because it replaces the hold.
       await want.sharing;
       await want.hold?.close(reason);
     };
@@ -302,7 +314,7 @@ export class Seat {
   }
 
   stop(): void {
-    // The end of a connection may be heard of later, and must not begin another wait.
+    // Detach now, so that a late close event of the connection cannot start another timer.
     this.link = undefined;
     this.#pendingLink = undefined;
     this.#cancelWatch();
@@ -315,7 +327,10 @@ export class Seat {
     return this.#those('stops').next().done !== true;
   }
 
-  /** Looks at each only when it is its turn: what is done about one may change the state of others. */
+  /**
+   * Yields the attempts in these states. The state is checked lazily, because handling one attempt may change the state
+   * of others.
+   */
   *#those(...states: readonly Want['state'][]): Generator<Want, void> {
     for (const want of [...this.#wants.values()]) if (states.includes(want.state)) yield want;
   }
@@ -347,12 +362,12 @@ export class Seat {
     link?.send(['free', this.number, want.number]);
   }
 
-  /** Tells the owner everything, in parts if it is long. */
+  /** Sends all holds and waits to the owner, in several chunks if the message is long. */
   #hello(link: Link): void {
     this.#helloAt = this.clock.now();
     const holds = [...this.#those('holds')].map(({ claim }) => claim);
     const waiting = [...this.#those('waits', 'granted')];
-    // Those that have a place in the queue already; others as far as there is room.
+    // Waiters that already have a ticket come first. Others are included up to the per-client limit.
     const queued = waiting
       .filter(({ isTry }) => !isTry)
       .sort((a, b) => Number(b.epoch > 0) - Number(a.epoch > 0))
@@ -380,9 +395,9 @@ export class Seat {
       }
     }
     send(true);
-    // What an earlier server has made of the others is unknown: the hello has left them out.
-    const told = new Set(queued);
-    for (const want of waiting) if (!told.has(want)) this.#request(want);
+    // The hello omitted the other attempts, which cancels any earlier request for them. Request them again.
+    const claimed = new Set(queued);
+    for (const want of waiting) if (!claimed.has(want)) this.#request(want);
   }
 
   #queued(want: Want, epoch: number, counter: number, before: number): void {
@@ -416,9 +431,9 @@ export class Seat {
   }
 
   /**
-   * Tells the server that the want is over.
+   * Releases the lock or cancels the wait at the server.
    *
-   * @returns whether the server has confirmed it, when that is known; undefined if it never heard of it
+   * @returns a promise of whether the server confirmed that; undefined if the attempt was never sent
    */
   #leave(want: Want): Promise<boolean> | undefined {
     want.state = 'leaves';
@@ -429,7 +444,7 @@ export class Seat {
     this.#free(want, this.link);
     if (!this.link) this.#beginPatience();
     return new Promise((resolve) => {
-      // A process that ends waits no longer for a server that may be gone.
+      // During shutdown, limit the wait for a server that may be down.
       const cancel = this.#isClosing
         ? this.clock.schedule(CLOSE_MS, () => resolve(false))
         : (): void => undefined;
@@ -459,7 +474,7 @@ export class Seat {
       want.lost(why);
     }
     if (want?.state !== 'waits' && want?.state !== 'granted') return;
-    // Its caller has not heard of the grant, and waits again behind the others.
+    // The caller has not seen the revoked grant, so it waits again at the end of the queue.
     want.state = 'waits';
     want.epoch = 0;
     want.counter = 0;
@@ -475,7 +490,7 @@ export class Seat {
     want.lost(reason);
   }
 
-  /** The grace period of a lost hold has ended. */
+  /** Frees a lost hold at the server after its grace period has ended. */
   #stopped(want: Want): void {
     if (want.state === 'stops') void this.#leave(want);
     else this.#free(want, want.formerLink);
@@ -489,7 +504,7 @@ export class Seat {
     }
   }
 
-  /** Notices the end of validity while something is held. */
+  /** Starts a timer that expires the holds when their validity ends. */
   #watch(): void {
     if (this.#isWatched) return;
     this.#isWatched = true;
@@ -500,7 +515,7 @@ export class Seat {
     });
   }
 
-  /** Without a server for a whole ttl, everything that was given up is forgotten. */
+  /** Starts a timer that finishes pending releases as unconfirmed if no server is reached for a full TTL. */
   #beginPatience(ttl = TRY_PATIENCE_MS): void {
     this.#cancelPatience ??= this.clock.schedule(ttl, () => {
       this.#cancelPatience = undefined;

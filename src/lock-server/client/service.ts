@@ -26,23 +26,24 @@ import { Link } from './link.ts';
 import { Seat } from './seat.ts';
 import { Silence } from './silence.ts';
 
-/** A client that closes waits no longer for its last answers. */
+/** How long a closing client waits for its last responses. */
 const CLOSE_MS = 1_000;
-/** People wait no longer for a server, or not even so long if none of them can be reached. */
+/** How long admin commands wait for a server. The shorter timeout below applies if all connections have failed. */
 const REACH_MS = 4_000;
 const HOPELESS_MS = 1_500;
-/** A first connection may take longer, as through the API server. */
+/** The first connection may take longer, for example if it is tunneled through the API server. */
 const FIRST_REACH_MS = 12_000;
 const LOOK_MS = 20;
-/** The rest of the line is for the number of the question. */
+/** Leaves room in the line for the query's id. */
 const MOST_QUESTION = MOST_LINE - 100;
 
-/** Seconds. */
+/** In seconds. */
 const SESSION_TTL = 900;
 
 /**
- * The session of a client only proves who it is, and that it is dead: servers count it by its connections. So ten thousand
- * clients need not cost the API server thousands of renewals a second.
+ * Returns session options with a long TTL. Servers track a client's liveness by heartbeats on its connections, and use
+ * its session only for authentication and as proof of death. So 10,000 clients need not send the API server thousands
+ * of renewals per second.
  */
 export function seldomRenewed(options: SessionOptions): SessionOptions {
   return { ...options, ttl: Math.max(options.ttl, SESSION_TTL), isWatched: true };
@@ -57,17 +58,19 @@ export interface ServiceContext {
   readonly network: Network;
 }
 
-/** Who this process is, for lock servers. */
+/** The credentials with which this process authenticates to lock servers. */
 export interface Introduction {
   readonly session: string;
   readonly uid: string;
   readonly secret: string;
 }
 
-/** A session has one secret for all services, as its Lease has the hash of one. */
+/** A session uses one secret for all services, because its Lease stores only one hash. */
 const secrets = new WeakMap<Session, string>();
 
-/** Resolves when servers can check it, or when the session is lost. */
+/**
+ * Publishes the hash of the session's secret. Resolves when servers can verify the secret, or when the session is lost.
+ */
 async function introduce(session: Session): Promise<Introduction> {
   let secret = secrets.get(session);
   if (secret === undefined) {
@@ -78,31 +81,31 @@ async function introduce(session: Session): Promise<Introduction> {
   return { session: session.name, uid: session.uid, secret };
 }
 
-/** What this process reaches of a service. */
+/** The servers and partitions of a service that this process can reach. */
 export interface Reach {
-  /** With the reason if one cannot be used. */
+  /** All known servers, each with an error message if it is unreachable. */
   readonly servers: readonly {
     readonly address: string;
     readonly trouble: string | undefined;
   }[];
-  /** Those that a server answers for. */
+  /** The partitions that have a reachable owner. */
   readonly partitions: readonly number[];
 }
 
-/** This process as a client of the servers of one name. It connects to all of them when it is first used. */
+/** The client of one lock service. It connects to all servers of the service on first use. */
 export class Service {
   readonly name: string;
   readonly context: ServiceContext;
   readonly silence: Silence;
   readonly #seats: readonly Seat[];
-  /** By address and key. */
+  /** Keyed by the server's address and certificate hash. */
   readonly #links = new Map<string, Link>();
   readonly #endpoints: Endpoints;
-  /** Nobody may ask for more. */
+  /** Once set, new lock requests are rejected. */
   #isClosed = false;
-  /** Everybody has what can be had: the connections end. */
+  /** Aborted once all holds are released; closes the connections. */
   readonly #closing = new AbortController();
-  /** The goodbyes of ended sessions. They run beside the next session. */
+  /** Pending goodbyes of ended sessions. They run concurrently with the next session. */
   readonly #goodbyes = new Set<Promise<void>>();
   #session: Session | undefined;
   #servers: Group | undefined;
@@ -118,7 +121,7 @@ export class Service {
     this.#seats = Array.from({ length: PARTITIONS }, (_, number) => new Seat(this, number));
   }
 
-  /** Until when the present session counts; -Infinity without one. */
+  /** When the validity of the current session ends; -Infinity if there is no session. */
   get sessionValidUntil(): number {
     return this.#session?.signal.aborted === false ? this.#session.validUntil : -Infinity;
   }
@@ -127,7 +130,9 @@ export class Service {
     return this.#session?.suffix ?? '';
   }
 
-  /** Since when somebody waits for a lock for which no server answers; undefined if nobody does. */
+  /**
+   * Since when a caller has been waiting for a lock that has no reachable server; undefined if no such caller exists.
+   */
   get unansweredSince(): number | undefined {
     const waits = this.#seats.flatMap(({ unansweredSince }) => unansweredSince ?? []);
     return waits.length === 0 ? undefined : Math.min(...waits);
@@ -140,7 +145,7 @@ export class Service {
   }
 
   /**
-   * Connects if that is not under way.
+   * Starts connecting, unless that has already started.
    *
    * @throws LeaseholdError `CLOSED`
    */
@@ -174,8 +179,8 @@ export class Service {
   }
 
   /**
-   * Connects, and waits until each partition, or that of this lock, has a server. Waits no longer if none of the servers can
-   * be reached, and longer while a first connection is being made.
+   * Connects, and waits until every partition (or only that of `lock`) has a reachable owner. The timeout is shorter if
+   * all connections have failed, and longer while a first connection is being opened.
    */
   async reach(lock?: string): Promise<Reach> {
     this.use();
@@ -185,7 +190,7 @@ export class Service {
     const seats = lock === undefined ? this.#seats : [this.seatOf(lock)];
     const isClear = (): boolean => {
       if (seats.every(({ link }) => link)) return true;
-      // The time that the API server needs is not that of the lock servers.
+      // Time spent waiting for the API server does not count toward the timeout for the lock servers.
       if (this.#running && !this.#servers?.known && !this.#servers?.refusal) {
         knownSince = clock.now();
         return knownSince - since >= FIRST_REACH_MS;
@@ -211,10 +216,10 @@ export class Service {
   }
 
   /**
-   * Asks the server that has this lock, or the partition with this number.
+   * Sends a query to the owner of a partition, given by its number or by the name of a lock.
    *
-   * @throws LeaseholdError `SERVER_UNREACHABLE`; `INVALID_ARGUMENT` if it is too long; `SERVER_LIMIT` if the server has
-   * ended the connection for it
+   * @throws LeaseholdError `SERVER_UNREACHABLE`; `INVALID_ARGUMENT` if the query is too long; `SERVER_LIMIT` if the
+   *   server closed the connection because of the query
    */
   async query<Q extends Question>(question: Q, where: string | number): Promise<Told[Q['what']]> {
     this.use();
@@ -228,12 +233,12 @@ export class Service {
     const until = clock.now() + REACH_MS;
     const number = typeof where === 'number' ? where : partitionOf(where);
     for (;;) {
-      // Neither if the connection ends, nor if the server has given the partition up.
+      // Retry if the connection closes (undefined) or the server no longer owns the partition (null).
       const link = this.#seats[number]?.link;
       const answer = await link?.query(question);
       if (answer !== undefined && answer !== null) return answer as Told[Q['what']];
       if (answer === undefined && link?.refusal !== undefined) {
-        // It would refuse the same question again, and end the connection each time.
+        // Do not retry: the server would reject the same query and close the connection each time.
         throw new LeaseholdError('SERVER_LIMIT', `lock server ${this.name}: ${link.refusal}`);
       }
       if (clock.now() >= until) throw this.unreachable();
@@ -242,7 +247,7 @@ export class Service {
     }
   }
 
-  /** Numbers the connections of this client upwards. */
+  /** Returns the next connection number. Each connection of a client has a higher number than the one before. */
   nextConnection(): number {
     return (this.#connections += 1);
   }
@@ -270,13 +275,13 @@ export class Service {
     if (seat?.link === link) seat.confirmed(sentAt, epoch);
   }
 
-  /** The connection has ended: what was not answered is unknown. */
+  /** Called when a connection has closed. The outcome of its pending requests is unknown. */
   broken(link: Link): void {
     for (const seat of this.#seats) seat.detach(link);
     if (!link.isMember) this.#drop(link);
   }
 
-  /** Refuses those who wait, and releases what is held when the work under it has ended. */
+  /** Rejects all waiters, and releases each hold when the work under it has ended. */
   async close(): Promise<void> {
     this.#isClosed = true;
     const { clock } = this.context.parts;
@@ -292,7 +297,10 @@ export class Service {
     this.silence.stop();
   }
 
-  /** Has one session after the other, as long as the client is open. */
+  /**
+   * The main loop: connects with the current session, and starts over with a new one when that is lost, until the
+   * client closes.
+   */
   async #run(): Promise<void> {
     const { sessions, group } = this.context;
     const closing = this.#closing.signal;
@@ -302,13 +310,14 @@ export class Service {
       try {
         session = await unlessAborted(sessions.current(), closing);
       } catch (error) {
-        // Whoever asks again begins anew.
+        // The next lock request restarts this loop.
         this.#running = undefined;
         for (const seat of this.#seats) seat.refuseWaits(error);
         return;
       }
       if (!session) continue;
-      // A supervisor that blanks the session leaves it for the servers to see, as it finds this attempt in no lock.
+      // Register an attempt that no Lease contains. A supervisor that revokes the session then cannot find the attempt,
+      // and so keeps the revoked session for the servers to see instead of deleting it.
       const attempt = session.newAttempt(NO_LEASE);
       const introduction = await unlessAborted(introduce(session), closing);
       if (!introduction || !session.valid) {
@@ -335,7 +344,7 @@ export class Service {
       if (endpoint) endpoints.set(`${endpoint.address} ${endpoint.key}`, endpoint);
     }
     for (const [id, link] of this.#links) {
-      // One that leaves may still own partitions, until others have taken them over.
+      // Keep an open connection to a server that has left the group: it may own partitions until others take them over.
       link.isMember = endpoints.has(id);
       if (!link.isMember && !link.isConnected) this.#drop(link);
     }
@@ -351,7 +360,7 @@ export class Service {
     void link.end();
   }
 
-  /** The session is lost, or the client closes: the servers need not wait for the ttl. */
+  /** Sends `bye` when the session is lost or the client closes, so that the servers need not wait for the TTL. */
   async #leave(session: Session, attempt: Attempt): Promise<void> {
     const why = session.signal.aborted ? session.loss : 'the client was closed';
     const links = [...this.#links.values()];
@@ -360,10 +369,10 @@ export class Service {
     const isClean = this.#seats.every(({ isEmpty }) => isEmpty);
     const gracePeriods = this.#seats.map((seat) => seat.endSession(why, session.isRevoked));
     this.#session = undefined;
-    // The goodbye frees all locks of the session.
+    // Wait for the grace periods first, because `bye` frees all locks of the session.
     await Promise.all(gracePeriods);
     const heard = await Promise.all(links.map((link) => link.end()));
-    // Who has never asked for a lock cannot be counted for one.
+    // If the client never requested a lock, no server can have a hold for it.
     if (this.#wants === 0 || (isClean && !heard.includes(false))) attempt.gone();
     else attempt.disown('a lock server may still count what it held');
   }

@@ -1,16 +1,16 @@
 import type { Parts } from '../../util/parts.ts';
 import type { Service } from './service.ts';
 
-/** A server that takes over from one that has crashed is seldom later. */
+/** Shorter outages are not reported: failover after a server crash rarely takes longer. */
 const PATIENCE_MS = 5_000;
-/** As for troubles with the API server. */
+/** Interval for repeating the same error. API server errors use the same interval. */
 const TELL_AGAIN_MS = 5 * 60_000;
 
-/** Reports that callers wait for a service that does not answer, and when it answers again. */
+/** Reports when callers are waiting for an unreachable lock service, and when the service is reachable again. */
 export class Silence {
   readonly #service: Service;
   readonly #parts: Parts;
-  /** When each reason was reported last. */
+  /** When each error message was last reported. */
   readonly #told = new Map<string, number>();
   #cancel: (() => void) | undefined;
 
@@ -19,12 +19,12 @@ export class Silence {
     this.#parts = service.context.parts;
   }
 
-  /** Call it when somebody begins to wait without a server. */
+  /** Called when a caller starts waiting while no server is reachable. */
   begin(): void {
     if (!this.#cancel) this.#lookIn(PATIENCE_MS);
   }
 
-  /** Call it when servers answer for all locks. */
+  /** Called when every partition has a reachable owner. */
   over(): void {
     if (this.#told.size === 0) return;
     this.#told.clear();

@@ -10,20 +10,20 @@ import type { Seat } from './seat.ts';
 export interface Wish {
   readonly lock: string;
   readonly mode: Mode;
-  /** How many permits there are; 1 for locks. */
+  /** The total number of permits; 1 for locks. */
   readonly of: number;
 }
 
-/** What became of a try: undefined if the lock is taken. */
+/** Receives the result of an attempt: undefined if `tryAcquire` found the lock taken. */
 export type Settle = (held: Held | undefined) => void;
 
 /**
- * What one caller of this process wants of a lock server, or has.
+ * One caller's attempt to acquire a lock from a lock server, from request to release. Its states:
  *
- *     waits --granted--> granted --the server's answers are fresh enough--> holds
- *     waits, granted --given up--> leaves          holds --released, or taken by the server--> leaves
+ *     waits --granted--> granted --validity is confirmed--> holds
+ *     waits, granted --canceled--> leaves          holds --released, or taken by the server--> leaves
  *     holds --expired, or the session is lost--> stops --its grace period ends--> leaves
- *     leaves --the server has confirmed it, or was told by a hello without it--> over
+ *     leaves --the server confirms the release, or a hello that omits the attempt--> over
  */
 export class Want extends ProcessHold {
   readonly number: number;
@@ -32,20 +32,20 @@ export class Want extends ProcessHold {
   readonly caller: Caller;
   readonly isTry: boolean;
   state: 'waits' | 'granted' | 'holds' | 'stops' | 'leaves' | 'over' = 'waits';
-  /** Whether a server may have heard of it. */
+  /** Whether a server may have received the request. */
   isSent = false;
-  /** Whether it was taken when the server first looked. */
+  /** Whether the server queued the request instead of granting it immediately. */
   hasQueued = false;
   /** The ticket of a waiter, or the token of a holder; zeros if it has none yet. */
   epoch = 0;
   counter = 0;
   /** The connection of a lost session, on which the client frees this hold after its grace period. */
   formerLink: Link | undefined;
-  /** Resolves when a downgrade is over. */
+  /** Resolves when the pending downgrade has finished. */
   sharing: Promise<unknown> | undefined;
-  /** Called when the server has answered a request to share it. */
+  /** Called with the result of the downgrade request. */
   onShared: ((isShared: boolean) => void) | undefined;
-  /** Called when it is over: with whether the server has confirmed that. */
+  /** Called when the attempt has finished, with whether the server confirmed the release. */
   onOver: ((confirmed: boolean) => void) | undefined;
   readonly settle: Settle;
   readonly reject: (error: unknown) => void;
@@ -70,7 +70,7 @@ export class Want extends ProcessHold {
     this.isTry = isTry;
   }
 
-  /** Of this attempt, for events: that of the session and a number. */
+  /** The attempt id for events: the session's suffix and a counter. */
   get id(): string {
     return `${this.#seat.service.suffix}.${String(this.number)}`;
   }
@@ -98,7 +98,7 @@ export class Want extends ProcessHold {
   }
 
   tell(): void {
-    // The server keeps the metadata that it was told at first.
+    // Nothing to do: the server keeps the metadata of the original request.
   }
 
   override lost(reason: string, loss?: Loss): void {
@@ -106,7 +106,7 @@ export class Want extends ProcessHold {
     super.lost(reason, loss);
   }
 
-  /** A request to share it was answered, or is over. */
+  /** Completes the pending downgrade, if there is one. */
   shared(isShared: boolean): void {
     this.onShared?.(isShared);
     this.onShared = undefined;

@@ -5,20 +5,20 @@ import type { Connection } from './connection.ts';
 import { MOST_OF_CLIENT, type FromClient } from './messages.ts';
 import { Named, type Names } from './named.ts';
 
-/** What a client says about one partition. */
+/** A client message that concerns one partition. */
 export type AboutPartition = Exclude<
   FromClient,
   readonly ['hi' | 'beat' | 'bye' | 'question', ...unknown[]]
 >;
 
-/** The list of clients in the Lease of a partition, for the next owner. */
+/** The client list that is stored in the Lease of a partition for the next owner. */
 export interface NameList {
-  /** What it had when this owner began. */
+  /** The list at the start of this owner's term. */
   readonly names: Names;
   /**
-   * Replaces it, and tries until that is confirmed. Never rejects.
+   * Replaces the list, and retries until the write is confirmed. Never rejects.
    *
-   * @returns false if the Lease has no list, and gets none from this owner
+   * @returns false if the Lease has no list and this owner will not write one
    */
   write(names: Names, signal: AbortSignal): Promise<boolean>;
 }
@@ -26,31 +26,35 @@ export interface NameList {
 export interface AdmissionOptions {
   readonly number: number;
   readonly clock: Clock;
-  /** Without it, the Lease names nobody. */
+  /** If undefined, the Lease has no client list, and all clients are admitted immediately. */
   readonly list: NameList | undefined;
-  /** The clients of the last owner; undefined if nobody knows them. */
+  /** The clients of the previous owner; undefined if they are unknown. */
   readonly awaited: Iterable<string> | undefined;
-  /** Clients are quiet that have asked for nothing for so long, or for longer if most of them ask again: milliseconds. */
+  /**
+   * A client counts as quiet after this many ms without a lock request. The time grows if quiet clients often become
+   * active again.
+   */
   readonly quiet: number;
   readonly connections: Iterable<Connection>;
   readonly locksOf: (client: string) => Hashes;
   readonly pass: (connection: Connection, message: AboutPartition) => void;
 }
 
-/** While clients wait to be named, a list is written once in so many milliseconds as it has names, up to this. */
+/** While clients wait for registration, the interval between writes is 1 ms per listed client, up to this limit. */
 const LONGEST_REST_MS = 1_000;
-/** One with so few names is written without a rest. */
+/** A list with at most this many clients is written without delay. */
 const FEW = 100;
-/** If it has only names too many, it is written more seldom by so much. */
+/** Writes for which no client waits are not urgent: delay them by this many ms per client. */
 const SELDOM = 10;
-/** What one client may say while it waits: more than it has to. */
+/** Limit on the buffered messages of a client that waits for registration. A correct client needs fewer. */
 const MOST_WAITING = 2 * MOST_OF_CLIENT;
-/** Messages that have waited are handled in parts, as other clients have their turn between them. */
+/** Buffered messages are handled in batches of this size, so that other clients are served in between. */
 const MOST_AT_ONCE = 512;
 
 /**
- * Keeps a client waiting until the Lease of the partition names it: if this server crashes, the next owner has to know
- * everybody who may hold a lock. All that the client says meanwhile about the partition waits with it, in order.
+ * Delays a client's lock requests until the client is registered in the Lease of the partition. If this server crashes,
+ * the next owner must know every client that may hold a lock. The client's later messages for the partition are
+ * buffered too, in order.
  */
 export class Admission {
   readonly #options: AdmissionOptions;
@@ -58,7 +62,10 @@ export class Admission {
   readonly #waiting = new Map<Connection, AboutPartition[]>();
   readonly #over = new AbortController();
   #wroteAt = -Infinity;
-  /** When it last looked for quiet clients; undefined during the recovery, as some have still not said what they hold. */
+  /**
+   * Time of the last check for quiet clients. Undefined during recovery, when some clients have not yet reported their
+   * holds.
+   */
   #lookedAt: number | undefined;
   #lookEvery: number;
   #cancelNext: () => void = () => undefined;
@@ -72,7 +79,10 @@ export class Admission {
     if (!list) this.#named.open();
   }
 
-  /** Whether a message of a client that was not named before may be handled now. Otherwise that happens later. */
+  /**
+   * Whether a message from a client that was not yet registered may be handled now. If not, it is buffered and handled
+   * later.
+   */
   admits(connection: Connection, client: string, message: AboutPartition): boolean {
     const waiting = this.#waiting.get(connection);
     if (waiting) {
@@ -90,7 +100,7 @@ export class Admission {
     return false;
   }
 
-  /** What it has said there and was not handled counts no more: the next hello of the client says everything. */
+  /** Drops the buffered messages of a closed connection. The client's next hello contains its full state. */
   closed(connection: Connection): void {
     this.#waiting.delete(connection);
   }
@@ -107,9 +117,9 @@ export class Admission {
   }
 
   /**
-   * A write that is under way may still be done.
+   * Stops admitting clients. A write in flight may still be applied.
    *
-   * @returns everybody who would have been on the next list
+   * @returns the clients that would have been on the next list
    */
   end(): readonly string[] {
     this.#over.abort();
@@ -140,13 +150,13 @@ export class Admission {
     }
     let isCancelled = false;
     this.#cancelNext = () => void (isCancelled = true);
-    // Others may ask at the same moment.
+    // Defer the write to the end of this event loop turn, to include other clients that arrive in it.
     atLast(() => {
       if (!isCancelled) void this.#write();
     });
   }
 
-  /** Clients are quiet that have asked for nothing since the last look. */
+  /** Marks clients as quiet if they have requested no lock since the last check. */
   readonly #look = (): void => {
     const { clock, number, quiet, connections, locksOf } = this.#options;
     const active = new Set<string | undefined>();
@@ -193,7 +203,7 @@ export class Admission {
   };
 }
 
-/** Who neither holds a lock nor waits for one need not be known to the next owner. */
+/** Whether the message requests or claims a lock. The next owner need not know clients that neither hold nor wait. */
 function asksForLocks(message: AboutPartition): boolean {
   const [kind] = message;
   if (kind === 'hello') return message[3].length + message[4].length > 0;

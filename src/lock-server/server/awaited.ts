@@ -1,7 +1,7 @@
-/** Locks, by the hashes of their names; undefined stands for any, if there were too many to tell. */
+/** A set of locks, as hashes of their names. Undefined means any lock, for example if there were too many to list. */
 export type Hashes = ReadonlySet<number> | undefined;
 
-/** What a client had in a partition when the last owner ended. */
+/** The locks that a client held and waited for in a partition when the previous owner's term ended. */
 export interface Left {
   readonly held: Hashes;
   readonly waited: Hashes;
@@ -12,20 +12,20 @@ export type Clients = ReadonlyMap<string, Left>;
 const NONE: Hashes = new Set();
 export const ANY_LOCK: Left = { held: undefined, waited: undefined };
 const CLIENT = /^([^:]+):(\*|[0-9a-z.]*):(\*|[0-9a-z.]*)$/;
-/** What one owner tells the next one in a Lease: characters of a lock, locks, and characters in all. */
+/** Size limits of the client list in a Lease: characters per lock, number of locks, and total characters. */
 const MOST_OF_LOCK = 8;
 const MOST_LOCKS = 12_000;
 export const MOST_TOLD = 192 * 1_024;
 
 /**
- * The clients of the last owner that have said no hello yet. Until then the locks that they held are kept back for them, and
- * for a moment also those that they waited for, so that they keep their place.
+ * Tracks the clients of the previous owner that have not sent a hello yet. The locks that they held stay reserved until
+ * they do. The locks that they waited for are reserved briefly, so that they keep their position in the queue.
  */
 export class Awaited {
   readonly #clients: Map<string, Left>;
-  /** For how many reasons each lock is kept back. */
+  /** Number of reservations per lock hash. */
   readonly #kept = new Map<number, number>();
-  /** For how many reasons all locks are. */
+  /** Number of reservations that cover all locks. */
   #keptAll = 0;
 
   constructor(clients: Clients) {
@@ -49,7 +49,7 @@ export class Awaited {
     return this.#keptAll > 0 || (this.#kept.get(lock) ?? 0) > 0;
   }
 
-  /** Whether the client held such a lock, as far as the last owner knew. */
+  /** Whether the client may have held this lock, according to the previous owner's list. */
   mayClaim(client: string, lock: number): boolean {
     const left = this.#clients.get(client);
     return left !== undefined && (left.held?.has(lock) ?? true);
@@ -62,7 +62,7 @@ export class Awaited {
     this.#keep(left, -1);
   }
 
-  /** Those who only waited lose nothing but their place. */
+  /** Drops the reservations for waits. This is safe: a waiter loses only its position in the queue. */
   forgetWaits(): void {
     for (const [client, left] of [...this.#clients]) {
       this.heard(client);
@@ -85,13 +85,16 @@ export class Awaited {
   }
 }
 
-/** `<session>:<held>:<waited>,...`, each with the hashes of locks, or with `*` for any. Undefined if that is too long. */
+/**
+ * Formats the list as `<session>:<held>:<waited>,...`, with lock hashes or `*` for any lock. Returns undefined if it is
+ * too long.
+ */
 export function formatClients(clients: Clients): string | undefined {
   const count = [...clients.values()].reduce(
     (sum, { held, waited }) => sum + (held?.size ?? 0) + (waited?.size ?? 0),
     0,
   );
-  // A set that is empty stays so: who held nothing keeps nothing back for long.
+  // Never replace an empty set by `*`: a client that held nothing must not reserve locks for the whole recovery.
   const isBrief = (hashes: Hashes): boolean => !hashes || (hashes.size > 0 && count > MOST_LOCKS);
   const textOf = (hashes: Hashes): string =>
     isBrief(hashes) ? '*' : [...(hashes ?? [])].map((hash) => hash.toString(36)).join('.');
@@ -110,19 +113,25 @@ export function withLocks(held: Hashes): Left {
   return { held, waited: NONE };
 }
 
-/** Also names clients that neither hold a lock nor wait, if there is room: the next owner need not name them first. */
+/**
+ * Adds clients that neither hold nor wait, if they fit. The next owner can then serve them without registering them
+ * first.
+ */
 export function withIdle(clients: Clients, names: Iterable<string>): Clients {
   const all = new Map(clients);
   for (const name of names) if (!all.has(name)) all.set(name, { held: NONE, waited: NONE });
   return formatClients(all) === undefined ? clients : all;
 }
 
-/** Characters that {@link formatClients} needs at most for a client with {@link ANY_LOCK}, or {@link withLocks}. */
+/**
+ * The maximum number of characters that {@link formatClients} needs for a client with {@link ANY_LOCK} or
+ * {@link withLocks}.
+ */
 export function lengthOf(client: string, { held }: Left): number {
   return client.length + ':*:*,'.length + (held?.size ?? 0) * MOST_OF_LOCK;
 }
 
-/** Undefined if it cannot be read as a whole: then nobody knows the clients. */
+/** Returns undefined if any part of the list is malformed. The clients then count as unknown. */
 export function parseClients(told: string | undefined): Clients | undefined {
   if (told === undefined) return undefined;
   const clients = new Map<string, Left>();

@@ -11,18 +11,21 @@ import {
 } from './messages.ts';
 import type { Channel, ChannelListener } from './network.ts';
 
-/** Characters that a client may leave unread before its connection is closed. */
+/** The connection is closed if the client leaves more than this many characters unread. */
 const MOST_BACKLOG = 8 * 1024 * 1024;
 
-/** Messages that are read before it is the turn of other clients. Long ones count more, and one question as many as these. */
+/**
+ * Number of messages read from one client before yielding to others. Long messages count extra, and a query uses the
+ * whole budget.
+ */
 const MOST_AT_ONCE = 512;
 const LONG = 100;
 
 export interface ConnectionOwner {
-  /** Called before the messages of one piece of text. */
+  /** Called when data arrives, before its messages are handled. */
   heard(connection: Connection): void;
   message(connection: Connection, message: FromClient): void;
-  /** Whether these partitions, a bit for each, may be answered for at this moment. */
+  /** Whether this server still owns all partitions in the bit mask at this moment. */
   mayAnswerFor(partitions: number): boolean;
   closed(connection: Connection): void;
 }
@@ -31,23 +34,23 @@ export class Connection implements ChannelListener {
   readonly since: number;
   isIntroduced = false;
   isOver = false;
-  /** The session of the client, when it has proven that it is its own. */
+  /** The client's session, once the client is authenticated. */
   session: string | undefined;
-  /** Partitions to which the client has said hello on this connection, a bit for each. */
+  /** Bit mask of the partitions for which the client has sent a hello on this connection. */
   attached = 0;
-  /** Partitions whose Lease names the client, as far as it has asked for locks here: a bit for each. */
+  /** Bit mask of the partitions in which the client is registered and has requested locks on this connection. */
   named = 0;
-  /** The parts of a long hello that were read, by partition. */
+  /** The chunks of incomplete hellos that were received so far, by partition. */
   readonly hellos = new Map<number, { readonly holds: Claim[]; readonly waits: Claim[] }>();
   readonly #channel: Channel;
   readonly #owner: ConnectionOwner;
   readonly #clock: Clock;
   readonly #lines = new Lines(MOST_LINE);
-  /** Lines that wait for the next turn of this client. */
+  /** Received lines that are not handled yet, because the server has yielded to other clients. */
   #unread: readonly string[] = [];
   #isPaused = false;
   #out = '';
-  /** The partitions that {@link #out} speaks for, a bit for each. */
+  /** Bit mask of the partitions that the messages in {@link #out} concern. */
   #speaksFor = 0;
 
   constructor(channel: Channel, owner: ConnectionOwner, clock: Clock) {
@@ -70,7 +73,7 @@ export class Connection implements ChannelListener {
     if (!isReading) this.#read();
   };
 
-  /** One that sends more than others does not keep them waiting. */
+  /** Handles one batch of lines, so that a busy client cannot starve the others. */
   readonly #read = (): void => {
     const lines = this.#unread;
     let count = 0;
@@ -88,7 +91,7 @@ export class Connection implements ChannelListener {
     this.#isPaused = this.#unread.length > 0;
     if (this.#isPaused) {
       if (!isPaused) this.#channel.pause();
-      // Other clients have their turn before.
+      // Yield to other clients before the next batch.
       this.#clock.schedule(0, this.#read);
     } else if (isPaused && !this.isOver) {
       this.#channel.resume();
@@ -102,9 +105,9 @@ export class Connection implements ChannelListener {
   };
 
   /**
-   * Sends a message, together with others of the same moment, up to {@link ENOUGH}.
+   * Sends a message. Messages of the same event loop turn are batched, up to {@link FLUSH_THRESHOLD}.
    *
-   * @param speaksFor - partitions, a bit for each
+   * @param partitionMask - the partitions that this server must still own when the message is written
    */
   send(message: FromServer, speaksFor: number): void {
     if (this.isOver) return;
@@ -114,7 +117,7 @@ export class Connection implements ChannelListener {
     if (this.#out.length >= ENOUGH) this.flush();
   }
 
-  /** Says why, and ends the connection. */
+  /** Sends the reason for the rejection, and closes the connection. */
   refuse(why: string): void {
     if (this.isOver) return;
     this.#channel.write(`${JSON.stringify(['refused', why] satisfies FromServer)}\n`);
@@ -122,7 +125,7 @@ export class Connection implements ChannelListener {
     this.closed();
   }
 
-  /** Ends the connection after what was said. */
+  /** Flushes pending messages and closes the connection. */
   end(): void {
     this.flush();
     this.#channel.end();
@@ -135,8 +138,9 @@ export class Connection implements ChannelListener {
   }
 
   /**
-   * The last look at the Leases comes after every change of state and right before the text leaves. If this process may
-   * not speak for a partition any more, the client must hear nothing: its next hello repairs the difference.
+   * Writes the pending messages. Ownership is checked after all state changes and right before the write. If this
+   * server has lost one of the partitions, the client must not receive the messages, so the connection is closed. The
+   * client's next hello resynchronizes the state.
    */
   readonly flush = (): void => {
     const text = this.#out;

@@ -7,29 +7,29 @@ export interface Entry {
   readonly lock: KeptLock;
   mode: Mode;
   readonly weight: number;
-  /** How many permits there are, as the client states it. */
+  /** The total number of permits, as stated by the client. */
   readonly of: number;
   /** The metadata, as JSON. */
   readonly data: string | null;
   readonly isTry: boolean;
-  /** The token of a holder, the ticket of a waiter. */
+  /** The fencing token of a holder, or the ticket of a waiter. */
   epoch: number;
   counter: number;
   holds: boolean;
-  /** Since when it waits or holds, by the server's wall clock, for people. */
+  /** When the wait or hold started, by the server's wall clock. For display only. */
   since: number;
-  /** Why somebody has asked this holder for the lock. */
+  /** The reason given in a release request for this holder, if there was one. */
   asked: string | null;
 }
 
 export interface KeptLock {
   readonly name: string;
   readonly holders: Entry[];
-  /** In the order of tickets. */
+  /** Sorted by ticket. */
   readonly queue: Entry[];
 }
 
-/** Whether a hold of this kind fits beside the holders of the lock. */
+/** Whether a hold with this mode and weight is compatible with the current holders. */
 export function mayHold(
   { holders }: Pick<KeptLock, 'holders'>,
   mode: Mode,

@@ -1,22 +1,25 @@
 import type { Mode } from '../../protocol/mode.ts';
 
 /**
- * What clients and lock servers say to each other: one JSON array per line. `docs/server-protocol.md` explains the order of
- * messages. Numbers of partitions come first, ids of requests second.
+ * The wire protocol between clients and lock servers: one JSON array per line. `docs/server-protocol.md` explains the
+ * order of messages. After the message type comes the partition number, then the request id.
  */
 
-/** Servers refuse clients with another one. */
+/** The protocol version. Servers reject clients that use another version. */
 export const PROTOCOL = 1;
-/** The locks of a service are divided into so many parts, for ever: clients compute the part from the name. */
+/**
+ * The number of partitions of a service. It must never change, because clients compute the partition from the lock's
+ * name.
+ */
 export const PARTITIONS = 16;
-/** Characters of the longest line that a server reads. */
+/** Maximum length of a line that a server reads, in characters. */
 export const MOST_LINE = 65_536;
-/** Clients put no more characters than this into one part of a hello, unless a single entry is longer. */
+/** Maximum length of one chunk of a hello, in characters, unless a single entry is longer. */
 export const HELLO_PART = 16_000;
-/** A client may hold and wait for so many locks of one partition. */
+/** Maximum number of locks that one client may hold or wait for in one partition. */
 export const MOST_OF_CLIENT = 5_000;
 
-/** What a client wants of a lock. */
+/** The parameters of a client's request for a lock. */
 export type LockRequest = readonly [
   id: number,
   lock: string,
@@ -27,12 +30,12 @@ export type LockRequest = readonly [
 ];
 
 /**
- * What a client tells a new owner: what it wants, and the token of its hold or the ticket of its wait. Both zero if it has
- * none yet.
+ * A hold or wait that a client reports in its hello: the request, and the token of the hold or the ticket of the wait.
+ * Epoch and counter are zero if the client has no ticket yet.
  */
 export type Claim = readonly [...request: LockRequest, epoch: number, counter: number];
 
-/** What people ask a server by `leasehold`; see `questions.ts`. */
+/** An admin query from the `leasehold` command; see `queries.ts`. */
 export interface Question {
   readonly what: 'list' | 'lock' | 'ask' | 'take' | 'state';
   readonly [detail: string]: unknown;
@@ -61,9 +64,9 @@ export type FromClient =
   | readonly ['question', number: number, question: Question]
   | readonly ['bye'];
 
-/** What a partition tells one of its clients. */
+/** A message from a partition to one of its clients. */
 export type FromPartition =
-  /** The hello was read; these holds are lost. */
+  /** Acknowledges a hello, and lists the claimed holds that are lost. */
   | readonly ['ok', partition: number, epoch: number, lost: readonly number[]]
   | readonly ['got', partition: number, id: number, epoch: number, counter: number]
   | readonly [
@@ -96,17 +99,21 @@ export function hashOf(lock: string): number {
   return hash >>> 0;
 }
 
-/** The part of a service that a lock belongs to. */
+/** Returns the partition that a lock belongs to. */
 export function partitionOf(lock: string): number {
   const hash = hashOf(lock);
-  // The low bits of similar names differ too little.
+  // Mix in the high bits, because the low bits of similar names differ too little.
   return ((hash >>> 16) ^ hash) & (PARTITIONS - 1);
 }
 
 const MODES: ReadonlySet<unknown> = new Set<Mode>(['exclusive', 'shared', 'permit']);
 const MOST_PERMITS = 1_000_000;
 
-/** @param before - the word before this one */
+/**
+ * Validates one field of a message.
+ *
+ * @param previous - the preceding field
+ */
 type Check = (word: unknown, before: unknown) => boolean;
 
 const isNumber = (word: unknown): boolean => Number.isSafeInteger(word) && Number(word) >= 0;
@@ -128,7 +135,7 @@ const CLAIM = [...REQUEST, isNumber, isNumber];
 const isClaims: Check = (word) =>
   Array.isArray(word) && word.every((claim) => Array.isArray(claim) && fit(claim, CLAIM));
 
-/** What each message has after its first word. */
+/** The checks for the fields of each message type. */
 const MESSAGES = new Map<unknown, readonly Check[]>([
   ['hi', [isNumber, isId, isId, isId, isNumber]],
   ['hello', [isPartition, isNumber, isClaims, isClaims, (word) => typeof word === 'boolean']],
@@ -142,9 +149,9 @@ const MESSAGES = new Map<unknown, readonly Check[]>([
 ]);
 
 /**
- * Reads what a client has sent, which may be anything.
+ * Parses and validates an untrusted line from a client.
  *
- * @returns undefined if it is no message of this protocol
+ * @returns undefined if the line is not a valid message
  */
 export function readFromClient(line: string): FromClient | undefined {
   let message: unknown;
@@ -163,15 +170,15 @@ function fit(words: readonly unknown[], checks: readonly Check[], from = 0): boo
   return checks.every((check, index) => check(words[from + index], words[from + index - 1]));
 }
 
-/** Characters that are sent at once, without waiting for more: so the other side works while this one goes on. */
+/** Buffered output is flushed at this many characters, so that the peer can work while this side produces more. */
 export const ENOUGH = 2_000;
 
-/** Puts the lines of a connection together again. */
+/** Splits the chunks received on a connection into lines. */
 export class Lines {
   readonly #most: number;
   #rest = '';
 
-  /** @param most - characters of the longest line; clients read whatever their server sends */
+  /** @param maxLength - the line limit in characters; clients set no limit */
   constructor(most = Infinity) {
     this.#most = most;
   }

@@ -8,40 +8,43 @@ import {
   type Left,
 } from './awaited.ts';
 
-/** Clients on the Lease of a partition, each with its locks; undefined if it has no list. */
+/** The clients listed in the Lease of a partition, each with its locks; undefined if the Lease has no list. */
 export type Names = Clients | undefined;
 
-/** If a list was too long, there is another one when it would be much shorter. */
+/** After a list was removed for its length, a new one is written only when it fits into this fraction of the limit. */
 const SHORT_AGAIN = 0.75;
-/** So many clients are taken for quiet at a time: each that asks again costs a write. */
+/** Maximum number of clients marked as quiet per check. Each one that becomes active again costs a write. */
 const MOST_QUIET = 10;
 
 /**
- * Which clients the next owner of a partition will know, whatever happens to this one: those on the list in its Lease, and
- * on the one that may replace it at any time. Without a list the next owner takes everybody for a client.
+ * Tracks which clients the next owner of a partition is sure to know, even after a crash. These are the clients on both
+ * the stored list and the list in flight, which may replace it at any time. Without a list, the next owner assumes that
+ * any client may hold any lock.
  *
- * Only clients with any lock count as named. Quiet ones are listed with the locks that they have, and get no others.
+ * Only clients that are listed with "any lock" count as registered. Quiet clients are listed with their current locks,
+ * and must register again to get others.
  */
 export class Named {
-  /** All that belong on the next list. */
+  /** The clients that belong on the next list. */
   readonly #clients = new Map<string, Left>();
-  /** Those of them that have to wait until they are named. */
+  /** The clients that are waiting for their registration to be written. */
   readonly #waiting = new Set<string>();
-  /** Whether a client has asked again that was taken for quiet. */
+  /** Whether a client that was marked as quiet has requested a lock again. */
   #wasHasty = false;
   #length = 0;
   #stored: Names;
-  /** A list whose write is not answered. */
+  /** The list whose write is in flight. */
   #sent: { readonly names: Names } | undefined;
-  /** Whether the next list says less than the last one. */
+  /** Whether clients or locks were removed since the last write. */
   #saysLess = false;
-  /** Whether this owner knows everybody who may hold a lock: not while it waits for clients whom nobody knows. */
+  /** Whether this owner knows every client that may hold a lock. False during a recovery without a client list. */
   #knowsAll: boolean;
   #isOpen = false;
 
   /**
-   * @param stored - what the Lease has since the first write of this owner
-   * @param awaited - the clients of the last owner, also if they were too many for that write; undefined if nobody knows them
+   * @param stored - the list in the Lease after this owner's first write
+   * @param awaited - the clients of the previous owner, even if they did not fit into that write; undefined if they are
+   *   unknown
    */
   constructor(stored: Names, awaited: Iterable<string> | undefined) {
     this.#stored = stored;
@@ -58,7 +61,7 @@ export class Named {
     return !this.#sent?.names || mayHaveAny(this.#sent.names, client);
   }
 
-  /** The client has something to ask for. Returns whether it is named already. */
+  /** Adds a client that requests a lock to the next list. Returns whether it is already registered. */
   add(client: string): boolean {
     if (!mayHaveAny(this.#clients, client)) {
       if (this.#clients.has(client)) this.#wasHasty = true;
@@ -70,9 +73,9 @@ export class Named {
   }
 
   /**
-   * Some of the quiet clients have to be named again before they ask for more than these locks.
+   * Lists some quiet clients with their current locks only. They must register again before they request other locks.
    *
-   * @returns whether one has done so since the last time
+   * @returns whether a quiet client has become active again since the last call
    */
   narrow(isQuiet: (client: string) => boolean, locksOf: (client: string) => Hashes): boolean {
     const wasHasty = this.#wasHasty;
@@ -82,7 +85,7 @@ export class Named {
       if (room === 0) break;
       if (this.#waiting.has(client) || !isQuiet(client)) continue;
       const left = withLocks(locksOf(client));
-      // It has got no others since the last time.
+      // A quiet client cannot gain locks, so an equal size means that its entry is unchanged.
       if (held?.size === left.held?.size) continue;
       if (this.#length + lengthOf(client, left) > SHORT_AGAIN * MOST_TOLD) continue;
       this.#list(client, left);
@@ -92,19 +95,19 @@ export class Named {
     return wasHasty;
   }
 
-  /** The client relies on nothing any more, and the server has forgotten it. */
+  /** Removes a client that the server has forgotten, and that no longer relies on any hold. */
   forget(client: string): void {
     this.#waiting.delete(client);
     if (this.#unlist(client)) this.#saysLess = true;
   }
 
-  /** Nobody can rely on a hold from before any more, except clients of this owner. */
+  /** Called when recovery has ended: only clients of this owner can still rely on a hold, so all others are removed. */
   recovered(isClient: (name: string) => boolean): void {
     this.#knowsAll = true;
     for (const client of [...this.#clients.keys()]) if (!isClient(client)) this.forget(client);
   }
 
-  /** What the Lease lacks: `names` if somebody waits for that, `order` if nobody does. */
+  /** Which write the Lease needs, if any: `names` is urgent, because clients wait for it; `order` is only a cleanup. */
   get lacks(): 'names' | 'order' | undefined {
     if (this.#sent || this.#isOpen || !this.#knowsAll) return undefined;
     if (!this.#stored) return this.#isShort ? 'order' : undefined;
@@ -112,7 +115,7 @@ export class Named {
     return this.#saysLess ? 'order' : undefined;
   }
 
-  /** Begins to write. Returns the next list; undefined if it would be too long. */
+  /** Marks a write as in flight, and returns the list to write; undefined if it would be too long. */
   send(): Names {
     const names = this.#isShort ? new Map(this.#clients) : undefined;
     this.#sent = { names };
@@ -126,7 +129,7 @@ export class Named {
     for (const client of this.#waiting) if (this.has(client)) this.#waiting.delete(client);
   }
 
-  /** The Lease has no list, and gets none from this owner. */
+  /** Admits all clients from now on: the Lease has no list, and this owner will not write one. */
   open(): void {
     this.#isOpen = true;
     this.#stored = this.#sent = undefined;
@@ -137,7 +140,10 @@ export class Named {
     return this.#length <= MOST_TOLD * (this.#stored ? 1 : SHORT_AGAIN);
   }
 
-  /** As the last one, so that those who ask again are not always the first to be taken for quiet. */
+  /**
+   * Inserts the client at the end, so that clients that become active again are not always the first to be marked as
+   * quiet.
+   */
   #list(client: string, left: Left): void {
     this.#unlist(client);
     this.#clients.set(client, left);

@@ -1,30 +1,30 @@
 export interface Channel {
-  /** Sends the text after everything before it, or not at all. */
+  /** Sends the text. It arrives in order, or not at all. */
   write(text: string): void;
-  /** Characters, roughly, that the other side has not taken yet. */
+  /** The approximate number of written characters that the peer has not read yet. */
   readonly backlog: number;
   pause(): void;
   resume(): void;
-  /** Ends the connection when what was written is sent. */
+  /** Closes the connection after all written text has been sent. */
   end(): void;
   destroy(): void;
 }
 
 export interface ChannelListener {
-  /** Called for a connection that was dialled, when it is ready. */
+  /** Called when an outgoing connection is ready. */
   opened?(): void;
-  /** Any part of the text that the other side has sent. */
+  /** Called with each received chunk of text, which may end in the middle of a line. */
   received(text: string): void;
-  /** Called once, at last, whoever has ended it. */
+  /** Called exactly once, as the last event, whichever side closed the connection. */
   closed(why: string): void;
 }
 
-/** Where clients find a lock server, and how they recognize it. */
+/** The address of a lock server, and the data by which clients verify its identity. */
 export interface Endpoint {
   readonly address: string;
   /** SHA-256 of the server's certificate, in base64url. */
   readonly key: string;
-  /** The Lease of its session, for clients. */
+  /** The name of the server's session Lease, for clients. */
   readonly session?: string;
 }
 
@@ -32,7 +32,7 @@ export interface Listening extends Endpoint {
   close(): void;
 }
 
-/** Connects processes. Tests replace it by one in memory. */
+/** The transport between clients and servers. Tests replace it with an in-memory one. */
 export interface Network {
   dial(endpoint: Endpoint, listener: ChannelListener): Channel;
   /** @param accept - called for each new connection */

@@ -14,30 +14,38 @@ import type { Channel, ChannelListener } from './network.ts';
 import { Partition, type Limits } from './partition.ts';
 import type { Clients } from './awaited.ts';
 
-/** A client that has not proven who it is by then is sent away. */
+/** A connection is closed if the client has not sent `hi` within this time. */
 const MOST_HI_MS = 5_000;
-/** So many sessions are read at a time: the servers of the API have more to do, and so has this one. */
+/** Maximum number of concurrent session reads, to limit the load on the API server and on this server. */
 const MOST_READS = 8;
-/** Clients are looked at so many times within their ttl. */
+/** Number of checks for expired clients per TTL. */
 const LOOKS = 8;
-/** Clients that live say hello to a new owner within this time. */
+/** Live clients send their hello to a new owner within this time. Reservations for waiters end after it. */
 const PATIENCE_MS = 500;
-/** Clients that ask a partition for nothing for so many ttls are listed in its Lease with the locks that they have. */
+/**
+ * A client that requests no lock in a partition for this many TTLs is listed in the Lease with its current locks only.
+ */
 const QUIET_TTLS = 2;
-/** Most of them have done so by then: whether the others are dead is looked up from then on. */
+/**
+ * Most clients have sent their hello by this time. After it, the server watches the sessions of the others to detect
+ * their death.
+ */
 const PROMPT_MS = 50;
-/** After a pause of this process, what has arrived meanwhile is read before anybody is forgotten. */
+/**
+ * After a pause of this process, no client is expired for this long, so that messages that arrived meanwhile are read
+ * first.
+ */
 const AFTER_PAUSE_MS = 1_000;
 
 export interface HostOptions {
   readonly clock: Clock;
-  /** For how long a client counts after its last message: milliseconds. */
+  /** How long the server keeps a client's locks after its last message, in ms. */
   readonly ttl: number;
   readonly limits: Limits & { readonly connections: number };
   readonly memory?: MemoryBudget;
-  /** Whether this secret belongs to the session. Rejects if that cannot be found out now. */
+  /** Whether the secret belongs to the session. Rejects if the session cannot be read at the moment. */
   readonly isGenuine: (session: string, uid: string, secret: string) => Promise<boolean>;
-  /** Watches the session of a client that has gone, until the returned function is called. */
+  /** Watches the session of a disconnected client, until the returned function is called. */
   readonly untilDead: (session: string, uid: string | undefined, onDead: () => void) => () => void;
   readonly answer: (question: Question, host: Host) => unknown;
 }
@@ -45,7 +53,7 @@ export interface HostOptions {
 interface Client {
   readonly session: string;
   readonly uid: string;
-  /** Of its latest connection. */
+  /** The number of the client's latest connection. */
   readonly number: number;
   connection: Connection | undefined;
   heardAt: number;
@@ -54,21 +62,21 @@ interface Client {
 
 interface Served {
   readonly partition: Partition;
-  /** Whether this process still owns it, by its own clock. */
+  /** Whether this process still owns the partition, by its own clock. */
   readonly isValid: () => boolean;
   readonly admission: Admission;
-  /** Aborts when its recovery has ended, or when it is given up before. */
+  /** Aborted when recovery ends, or when the server gives up the partition before that. */
   readonly recovery: AbortController;
 }
 
-/** For metrics. */
+/** The counters and gauges that are exported as metrics. */
 export type HostFigures = Host['figures'];
 
-/** The clients of one server process, and the partitions that it owns. */
+/** Manages the client connections of one server process, and routes their messages to the partitions that it owns. */
 export class Host implements ConnectionOwner {
   readonly #options: HostOptions;
   readonly #connections = new Set<Connection>();
-  /** Those of clients that have not proven who they are. */
+  /** Connections that are not authenticated yet, oldest first. */
   readonly #strangers = new Set<Connection>();
   readonly #reads: Turns;
   readonly #clients = new Map<string, Client>();
@@ -77,9 +85,11 @@ export class Host implements ConnectionOwner {
   #lookedAt: number;
   #resumedAt = -Infinity;
   #cancelLook: () => void = () => undefined;
-  /** `refused`: requests and connections beyond a limit. `lost`: locks of clients that have said nothing for their ttl. */
+  /**
+   * `refused`: requests and connections that exceeded a limit. `lost`: locks of clients that sent nothing for a TTL.
+   */
   readonly #counts = { granted: 0, refused: 0, forgotten: 0, lost: 0 };
-  /** Until when clients may rely on what an earlier owner has promised, which may have been a longer ttl. */
+  /** Until when clients may rely on the TTL of a previous owner, which may be longer than ours. */
   #promisedUntil = -Infinity;
 
   constructor(options: HostOptions) {
@@ -120,7 +130,7 @@ export class Host implements ConnectionOwner {
       connection.refuse('the server ends');
     } else if (limit !== undefined) {
       this.#counts.refused += 1;
-      // Who says nothing keeps nobody out.
+      // At the limit, evict the oldest unauthenticated connection, so that idle connections cannot lock out clients.
       const [first = connection] = this.#strangers;
       first.refuse(`${limit}, which is the limit`);
     }
@@ -128,10 +138,10 @@ export class Host implements ConnectionOwner {
   };
 
   /**
-   * Begins to serve a partition.
+   * Starts serving a partition.
    *
-   * @param awaited - the clients of the last owner; undefined if nobody knows them
-   * @param recoverFor - milliseconds until nobody can rely on a hold from before
+   * @param awaited - the clients of the previous owner; undefined if they are unknown
+   * @param recoverFor - ms until all holds from previous owners have expired
    * @returns `recovered` aborts when the recovery has ended
    */
   begin(
@@ -189,15 +199,15 @@ export class Host implements ConnectionOwner {
   }
 
   /**
-   * Stops answering for a partition.
+   * Stops serving a partition.
    *
-   * @returns the clients that have asked it for locks
+   * @returns the clients that have requested locks in it
    */
   end(partition: Partition): readonly string[] {
     const { number } = partition;
     const served = this.#served.get(number);
     if (served?.partition !== partition) return [];
-    // What was said before this still counts.
+    // Flush first: messages that were queued while we owned the partition are still valid.
     for (const connection of [...this.#connections]) connection.flush();
     served.recovery.abort();
     const clients = served.admission.end();
@@ -253,7 +263,7 @@ export class Host implements ConnectionOwner {
   mayAnswerFor(partitions: number): boolean {
     for (let rest = partitions; rest !== 0; rest &= rest - 1) {
       const lowest = 31 - Math.clz32(rest & -rest);
-      // What it had to say for a partition that was given up meanwhile is outdated.
+      // Messages for a partition that we no longer own are stale.
       if (this.#served.get(lowest)?.isValid() !== true) return false;
     }
     return true;
@@ -271,7 +281,7 @@ export class Host implements ConnectionOwner {
     client.unwatch = this.#options.untilDead(session, uid, () => this.#died(session));
   }
 
-  /** Describes the limit that the present connections exceed, if any. */
+  /** Describes the limit that the current connections exceed, if any. */
   #exceededLimit(): string | undefined {
     const { limits, memory } = this.#options;
     const { size } = this.#connections;
@@ -288,7 +298,7 @@ export class Host implements ConnectionOwner {
     return bytes;
   }
 
-  /** The client whose present connection this is. */
+  /** Returns the connection's client, unless the client has a newer connection. */
   #clientOf(connection: Connection): Client | undefined {
     if (connection.session === undefined) return undefined;
     const client = this.#clients.get(connection.session);
@@ -331,7 +341,7 @@ export class Host implements ConnectionOwner {
     this.#clients.set(session, { ...client, unwatch: () => undefined });
     connection.session = session;
     this.#strangers.delete(connection);
-    // What the client has sent on that one counts no more.
+    // Close the client's previous connection, so that its unread messages are never handled.
     known?.connection?.destroy();
     connection.send(['welcome', ttl], 0);
     for (const [number, { partition, isValid }] of this.#served) {
@@ -342,7 +352,7 @@ export class Host implements ConnectionOwner {
   #pass(client: Client, connection: Connection, message: AboutPartition): void {
     const [, number] = message;
     const served = this.#served.get(number);
-    // The client will hear, or has heard, that this server does not own it any more.
+    // Ignore the message: the client gets `gone` for a partition that this server no longer owns.
     if (!served) return;
     const isNamed = ((connection.named >> number) & 1) === 1;
     if (!isNamed && !served.admission.admits(connection, client.session, message)) return;
@@ -364,7 +374,7 @@ export class Host implements ConnectionOwner {
     switch (message[0]) {
       case 'get':
       case 'try': {
-        // A rest element takes as long as the grant.
+        // Avoid a rest element here: it takes as long as the grant itself.
         const [kind, , id, name, mode, weight, of, data] = message;
         partition.get(session, [id, name, mode, weight, of, data], kind === 'try');
         break;
@@ -403,7 +413,7 @@ export class Host implements ConnectionOwner {
   #beat(connection: Connection, beat: number): void {
     const partitions: [number, number][] = [];
     for (const [number, { partition, isValid }] of this.#served) {
-      // One that was lost costs nobody the connection, by which clients may rely on others.
+      // Skip partitions we no longer own: `flush` would close a connection that other partitions still use.
       if (((connection.attached >> number) & 1) === 1 && isValid()) {
         partitions.push([number, partition.epoch]);
       }
@@ -419,7 +429,11 @@ export class Host implements ConnectionOwner {
       connection.send(message, 1 << number);
   };
 
-  /** @returns how many locks it held */
+  /**
+   * Disconnects the client and frees its locks.
+   *
+   * @returns how many locks it held
+   */
   #forget(client: Client): number {
     const { session } = client;
     if (this.#clients.get(session) !== client) return 0;
@@ -430,12 +444,12 @@ export class Host implements ConnectionOwner {
     return this.#forgetIn(session);
   }
 
-  /** Ends the recovery in time, or earlier if the clients that it waits for are proven dead. */
+  /** Ends the recovery after `recoverFor`, or earlier if the clients that it waits for are proven dead. */
   #recover(partition: Partition, recoverFor: number, signal: AbortSignal): void {
     const { clock, untilDead } = this.#options;
     let watched: (() => void)[] = [];
     const watch = (): void => {
-      // Only so many are watched at a time, and some have said hello since.
+      // Restart the watches: their number is limited, and some clients have sent their hello in the meantime.
       for (const end of watched) end();
       watched = partition.awaited.map((session) =>
         untilDead(session, undefined, () => this.#died(session)),
@@ -454,14 +468,18 @@ export class Host implements ConnectionOwner {
     });
   }
 
-  /** Its session is blank, so the client relies on nothing. */
+  /** Frees the locks of a client whose session was revoked, and which therefore relies on no hold. */
   #died(session: string): void {
     const client = this.#clients.get(session);
     if (client) this.#forget(client);
     else this.#forgetIn(session);
   }
 
-  /** @returns how many locks it held */
+  /**
+   * Removes the client from all partitions.
+   *
+   * @returns how many locks it held
+   */
   #forgetIn(session: string): number {
     let held = 0;
     for (const { partition, admission } of this.#served.values()) {

@@ -16,18 +16,18 @@ import type { Names } from './named.ts';
 import { formatClients, parseClients, withAnyLock, type Clients } from './awaited.ts';
 import { SERVER_ROLE, serviceNames } from './service-names.ts';
 
-/** On the Lease of a partition: `key=value` pairs. */
+/** The annotation on the Lease of a partition. Its value consists of `key=value` pairs. */
 export const PARTITION_ANNOTATION = 'leasehold.dev/partition';
 const FORMAT = 1;
-/** Epochs are seconds since then, unless owners change more often than once a second. */
+/** An epoch is the number of seconds since this date, unless owners change more often than once per second. */
 const EPOCH_0 = Date.UTC(2026, 0, 1);
-/** When an epoch began, to the second, unless owners change more often: milliseconds since 1970. */
+/** When an epoch began, as Unix time in ms. Accurate to a second, unless owners change more often than that. */
 export function beganAt(epoch: number): number {
   return EPOCH_0 + epoch * 1_000;
 }
 
 /**
- * When a recovery that began with the epoch in this Lease is over at the latest: milliseconds since 1970.
+ * The latest time at which the recovery of the epoch in this Lease ends, as Unix time in ms.
  *
  * @throws LeaseholdError `UNREADABLE_RECORD`
  */
@@ -36,23 +36,23 @@ export function recoveredBy(lease: Lease): number {
   return beganAt(epoch) + ttl;
 }
 
-/** So long a new server tries to create all Leases of a new service. */
+/** How long the first server retries creating the Leases of a new service. */
 const CREATE_PATIENCE_MS = 5_000;
-/** A server that ends an epoch does not wait longer for the API server: others wait for it. */
+/** Timeout for the last write of an epoch. It is short because the next owner is waiting. */
 const END_PATIENCE_MS = 2_000;
-/** After a refusal of a list, and of its removal. */
+/** Retry delay after the API server has rejected both a client list and its removal. */
 const REFUSED_MS = 1_000;
 
 interface Stored {
   readonly epoch: number;
-  /** The longest time for which clients were told that they count: milliseconds. */
+  /** The longest TTL that any owner has promised to clients, in ms. */
   readonly ttl: number;
   /**
-   * Who may hold locks or wait: all whom the owner serves, or those who did when the epoch ended in order. Undefined if nobody
-   * knows.
+   * The clients that may hold or wait for locks: all that the owner serves, or those that did at an orderly handover.
+   * Undefined if they are unknown.
    */
   readonly clients: Clients | undefined;
-  /** The term that wrote it. */
+  /** The random id of the term that wrote this state. */
   readonly by: string;
 }
 
@@ -62,10 +62,11 @@ export interface TermContext {
 }
 
 /**
- * Begins an epoch of a partition whose lock this process holds, before it answers anybody. Sends one GET and one PUT.
+ * Starts a new epoch of a partition whose lock this process holds. Must finish before the server responds to any client
+ * for the partition. Sends one GET and one PUT.
  *
- * @returns undefined if `signal` has aborted before
- * @throws LeaseholdError of a refusal, or `UNREADABLE_RECORD`
+ * @returns undefined if `signal` aborted first
+ * @throws LeaseholdError if the API server rejects a request, or `UNREADABLE_RECORD`
  */
 export async function beginTerm(
   { api, parts }: TermContext,
@@ -75,13 +76,13 @@ export async function beginTerm(
 ): Promise<PartitionTerm | undefined> {
   const { clock, random } = parts;
   const by = randomHex(random) + randomHex(random);
-  /** What was there before the first write of this term. */
+  /** The stored state before the first write of this term. */
   let before: Stored | undefined;
   /** The Lease as this term has written it. */
   let written: Lease | undefined;
   const found = await compareAndSwap<Stored>({ api, clock, signal }, lease, undefined, (now) => {
     const stored = now && storedIn(now);
-    // An earlier write of this call was done, and its answer lost.
+    // An earlier write of this call succeeded, but its response was lost.
     if (stored?.by === by) {
       written = now;
       return { result: stored };
@@ -91,7 +92,8 @@ export async function beginTerm(
     const next: Stored = {
       epoch: Math.max((stored?.epoch ?? 0) + 1, epoch),
       ttl: Math.max(stored?.ttl ?? 0, ttl),
-      // This owner may crash, too. Who of them holds which lock changes from now on.
+      // Keep the clients listed in case this owner crashes too. List them with any lock, because their locks change
+      // from now on.
       clients: stored?.clients && withAnyLock(stored.clients.keys()),
       by,
     };
@@ -106,12 +108,12 @@ export async function beginTerm(
   return new PartitionTerm({ api, clock }, lease, ttl, found, written, before?.clients);
 }
 
-/** One owner's epoch of one partition, as its Lease has it. That names the clients of this process. */
+/** One owner's epoch of one partition. It maintains the client list in the partition's Lease. */
 class PartitionTerm implements NameList {
   readonly epoch: number;
-  /** The clients of the last owner; undefined if nobody knows them. */
+  /** The clients of the previous owner; undefined if they are unknown. */
   readonly awaited: Clients | undefined;
-  /** For how long nobody can be sure that all of them have given up: milliseconds. */
+  /** How long clients of previous owners may still rely on their holds, in ms. */
   readonly recoverFor: number;
   readonly names: Names;
   readonly #workshop: { readonly api: LeaseApi; readonly clock: Clock };
@@ -123,8 +125,8 @@ class PartitionTerm implements NameList {
   #writing: Promise<unknown> = Promise.resolve();
 
   /**
-   * @param ttl - for how long this process tells clients that they count: milliseconds
-   * @param first - what the first write of the term has stored
+   * @param ttl - the TTL that this process promises to clients, in ms
+   * @param first - the state that the first write of the term stored
    */
   constructor(
     workshop: { readonly api: LeaseApi; readonly clock: Clock },
@@ -152,14 +154,17 @@ class PartitionTerm implements NameList {
     return writing;
   }
 
-  /** Writes down what clients hold and wait for, when they are served no more. Never rejects. */
+  /**
+   * Stores the locks that clients hold and wait for, after the server has stopped serving the partition. Never rejects.
+   */
   async end(clients: Clients | undefined): Promise<void> {
     const { clock } = this.#workshop;
     const found = this.#first;
-    // Others wait for this. Without it, an older list names everybody who may hold a lock.
+    // The next owner is waiting, so give up after a timeout. That is safe: the older list contains every client that
+    // may hold a lock.
     const until = clock.now() + END_PATIENCE_MS;
     if (!(await isOverBy(this.#writing, END_PATIENCE_MS, clock))) return;
-    // Clients may still rely on what an earlier owner has promised.
+    // Keep a previous owner's longer TTL while clients may still rely on it.
     const mayRely = clock.now() - this.#begunAt < found.ttl;
     const last = { ...found, ttl: mayRely ? found.ttl : this.#ttl, clients };
     await this.#replace(last, { patience: until - clock.now() }).catch(() => undefined);
@@ -169,14 +174,15 @@ class PartitionTerm implements NameList {
     try {
       return (await this.#replace({ ...this.#first, clients }, { signal })) === true;
     } catch {
-      // It may be refused for its length. Without a list, the next owner waits for everybody.
+      // The list may have been rejected for its length. Remove it below: without a list, the next owner waits a full
+      // TTL.
     }
     while (!signal.aborted) {
       try {
         await this.#replace({ ...this.#first, clients: undefined }, { signal });
         break;
       } catch (error) {
-        // Nobody can take over from that, until a person has repaired it.
+        // No server can take over from an unreadable Lease until an administrator repairs it, so it is safe to stop.
         if (isLeaseholdError(error, 'UNREADABLE_RECORD')) break;
         await pause(this.#workshop.clock, REFUSED_MS, signal);
       }
@@ -185,10 +191,11 @@ class PartitionTerm implements NameList {
   }
 
   /**
-   * Replaces what the Lease says about clients.
+   * Replaces the client list in the Lease.
    *
-   * @returns false if it has no list, as it was deleted or written by others; undefined if `signal` aborted before
-   * @throws LeaseholdError of a refusal, or `UNREADABLE_RECORD`
+   * @returns false if the Lease now has no list, because it was deleted or changed by another writer; undefined if
+   *   `signal` aborted first
+   * @throws LeaseholdError if the API server rejects a request, or `UNREADABLE_RECORD`
    */
   #replace(
     next: Stored,
@@ -201,7 +208,8 @@ class PartitionTerm implements NameList {
       if (!now) return { result: false };
       const stored = storedIn(now);
       const isOwn = stored.by === next.by;
-      // What others have written may lack clients of this term. Without a list, nobody relies on it.
+      // A list from another writer may lack clients of this term. Remove it, so that the next owner does not rely on
+      // it.
       const text = withStored(now, isOwn ? next : { ...stored, clients: undefined }, clock.wall());
       if (inDoubt && isSame(now, text)) return { result: isOwn };
       const done = (answer: unknown): boolean => {
@@ -222,12 +230,12 @@ async function isOverBy(promise: Promise<unknown>, delay: number, clock: Clock):
 }
 
 /**
- * Creates the Leases of a new service, in which nobody holds a lock. The last one shows that it is not new any more: if
- * another one is missing later, it was deleted, and nobody knows who holds locks there. So if a CREATE was not confirmed,
- * it looks again whether the service is still new, and repeats them all. Without one of them, the first owner of that
- * partition has to wait for clients that may exist.
+ * Creates the Leases of a new service, in which no lock is held yet. The service's own Lease is created last, and marks
+ * the service as no longer new. A partition Lease that is missing after that counts as deleted: its holders are
+ * unknown, and its first owner must wait a full TTL. So if a CREATE is not confirmed, this function checks that the
+ * service is still new and repeats all CREATEs.
  *
- * @throws LeaseholdError of a refusal
+ * @throws LeaseholdError if the API server rejects a request
  */
 export async function createService(
   { api, parts }: TermContext,
@@ -265,7 +273,9 @@ export async function createService(
   );
 }
 
-/** Whether the Lease may not exist after its CREATE. A conflict may also be that of a quota. */
+/**
+ * Whether the Lease may still be missing after its CREATE. A conflict other than `AlreadyExists` can come from a quota.
+ */
 function isMissingStill(created: LeaseOutcome): created is Failure {
   return (
     created.kind === 'unknown' || (created.kind === 'refused' && created.reason !== 'AlreadyExists')

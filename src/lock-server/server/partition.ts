@@ -10,13 +10,13 @@ import {
 import { bytesOf } from './memory-budget.ts';
 import { hashOf, type LockRequest, type Claim, type FromPartition } from './messages.ts';
 
-/** What one partition keeps at most; beyond that it refuses. */
+/** The capacity limits of one partition. Requests beyond them are rejected. */
 export interface Limits {
   /** Holds and waits of one client. */
   readonly ofClient: number;
-  /** Waits for one lock. */
+  /** Waiters for one lock. */
   readonly ofLock: number;
-  /** Holds and waits in all. */
+  /** Total holds and waits. */
   readonly ofPartition: number;
 }
 
@@ -27,26 +27,30 @@ export interface PartitionOptions {
   readonly number: number;
   readonly epoch: number;
   /**
-   * Clients of the last owner, which have said no hello yet. Undefined if nobody knows who they are: then the recovery ends
-   * only by {@link Partition.recovered}.
+   * The clients of the previous owner. If they are unknown (undefined), only a call of {@link Partition.recovered} ends
+   * the recovery.
    */
   readonly awaited: Clients | undefined;
   readonly limits: Limits;
   /** Whether the server has no memory for new requests. Holds and waits from an earlier owner are still accepted. */
   readonly isOutOfMemory?: () => boolean;
-  /** Grants, and requests beyond a limit: counted here, for metrics. */
+  /** Metrics counters that the partition increments: grants, and requests that exceeded a limit. */
   readonly counts: { granted: number; refused: number };
   readonly wall: () => number;
-  /** Sends to a client if that is attached. Otherwise its next hello repairs the difference. */
+  /**
+   * Sends a message to a client if it is attached. Otherwise the message is dropped, and the client's next hello
+   * resynchronizes the state.
+   */
   readonly tell: (client: string, message: FromPartition) => void;
   readonly onRecovered: () => void;
-  /** Few tokens are left in this epoch. */
+  /** Called when half of the epoch's tokens are used, so that a new epoch can start in time. */
   readonly onFull: () => void;
 }
 
 /**
- * The locks of one partition during one epoch, in memory. It starts empty, in recovery: clients of the last owner claim
- * what they hold. Until they have, nobody is granted a lock that one of them may hold. If nobody knows them, that is any lock.
+ * The in-memory locks of one partition during one epoch. It starts empty and in recovery, during which the clients of
+ * the previous owner claim their holds. A lock is not granted while a client that has not reported yet may hold it. If
+ * the clients are unknown, that applies to all locks.
  */
 export class Partition {
   readonly number: number;
@@ -54,12 +58,12 @@ export class Partition {
   readonly #options: PartitionOptions;
   readonly locks = new Map<string, KeptLock>();
   isRecovering = true;
-  /** Holds and waits in all. */
+  /** Total number of holds and waits. */
   entries = 0;
   /** The estimated memory of all holds and waits. */
   entryBytes = 0;
   readonly #clients = new Map<string, Map<number, Entry>>();
-  /** Undefined if unknown, or after the recovery. */
+  /** Undefined if the previous owner's clients are unknown, or after the recovery. */
   #awaited: Awaited | undefined;
   #counter = 0;
 
@@ -71,13 +75,13 @@ export class Partition {
     if (this.#awaited?.size === 0) this.recovered();
   }
 
-  /** Clients that the recovery waits for as they may hold locks, as far as they are known. */
+  /** The known clients that may hold locks and that the recovery still waits for. */
   get awaited(): readonly string[] {
     const clients = [...(this.#awaited?.clients ?? [])];
     return clients.flatMap(([name, { held }]) => (held?.size === 0 ? [] : [name]));
   }
 
-  /** How many holds and waits the client with the most of them has. */
+  /** The largest number of holds and waits that any one client has. */
   get ofBusiest(): number {
     let most = 0;
     for (const { size } of this.#clients.values()) most = Math.max(most, size);
@@ -88,16 +92,16 @@ export class Partition {
     return (this.#clients.get(client)?.size ?? 0) > 0 || this.#awaited?.has(client) === true;
   }
 
-  /** All that the client holds or waits for: it may be granted that at any time. */
+  /** The locks that the client holds or waits for. Waits are included because they may be granted at any time. */
   locksOf(client: string): Hashes {
     const entries = [...(this.#clients.get(client)?.values() ?? [])];
     return new Set(entries.map(({ lock }) => hashOf(lock.name)));
   }
 
   /**
-   * Everybody with something in here, for the next owner.
+   * Returns the clients that hold or wait for locks, for the next owner.
    *
-   * @returns undefined if nobody knows them all
+   * @returns undefined if some clients may be unknown
    */
   clients(): Clients | undefined {
     if (this.isRecovering && !this.#awaited) return undefined;
@@ -115,13 +119,13 @@ export class Partition {
     return clients;
   }
 
-  /** The recovery waits no longer for those who only waited: they lose nothing but their place. */
+  /** Stops waiting for clients that held no lock. They lose only their position in the queue. */
   awaitHolders(): void {
     this.#awaited?.forgetWaits();
     this.#recoverFurther();
   }
 
-  /** The whole truth about what a client holds and waits for: what it leaves out is free. */
+  /** Replaces the client's holds and waits with those in its hello. Entries that the hello omits are freed. */
   hello(client: string, holds: readonly Claim[], waits: readonly Claim[]): void {
     const mine = this.#of(client);
     const named = new Set([...holds, ...waits].map(([id]) => id));
@@ -149,7 +153,7 @@ export class Partition {
       else if (!known && claim[6] > 0) this.#enqueue(client, claim, false);
       touched.add(this.#lockOf(claim[1]));
     }
-    // The request may have been lost with the last connection.
+    // Resend release requests: they may have been lost with the previous connection.
     for (const entry of mine.values()) {
       if (entry.asked === null) continue;
       this.#options.tell(client, ['wanted', this.number, entry.id, entry.asked]);
@@ -157,9 +161,9 @@ export class Partition {
     for (const lock of touched) this.#serve(lock);
     for (const [id, name, mode, weight, of, data, epoch, counter] of waits) {
       const waiter = mine.get(id);
-      // Without a ticket it begins to wait only now, and may be refused.
+      // A wait without a ticket is handled as a new request, and may be rejected.
       if (!waiter) this.get(client, [id, name, mode, weight, of, data], false);
-      // Without its ticket, a waiter would lose its place under the next owner.
+      // Send the ticket to a waiter that lacks it. Otherwise the waiter would lose its position under the next owner.
       else if (!waiter.holds && (waiter.epoch !== epoch || waiter.counter !== counter)) {
         this.#tellPlace(waiter);
       }
@@ -210,13 +214,13 @@ export class Partition {
     const entry = this.#clients.get(client)?.get(id);
     if (entry) {
       this.#remove(entry);
-      // The next one hears first, as it has waited for longer.
+      // Notify the next holder before the releasing client, because it has waited longer.
       this.#serve(entry.lock);
     }
     this.#options.tell(client, ['freed', this.number, id]);
   }
 
-  /** A holder only reads from now on. Its new token is higher than that with which it wrote. */
+  /** Downgrades a hold to shared mode. The holder gets a new, higher token, so that its late writes can be rejected. */
   share(client: string, id: number): void {
     const entry = this.#clients.get(client)?.get(id);
     if (!entry?.holds) return;
@@ -227,7 +231,7 @@ export class Partition {
   }
 
   /**
-   * A client relies on nothing any more.
+   * Removes all entries of a client that no longer relies on any hold.
    *
    * @returns how many locks it held
    */
@@ -246,14 +250,14 @@ export class Partition {
     this.#options.tell(entry.client, ['wanted', this.number, entry.id, why]);
   }
 
-  /** Somebody takes the lock from a holder by force, or a waiter out of the queue. */
+  /** Removes a holder or waiter by force, and notifies its client. */
   take(entry: Entry, why: string): void {
     this.#options.tell(entry.client, ['lost', this.number, entry.id, why]);
     this.#remove(entry);
     this.#serve(entry.lock);
   }
 
-  /** Nobody can rely on a hold from before this epoch any more, except those who have claimed it. */
+  /** Ends the recovery. Call it only when no client can still rely on an unclaimed hold from an earlier epoch. */
   recovered(): void {
     if (!this.isRecovering) return;
     this.isRecovering = false;
@@ -291,7 +295,7 @@ export class Partition {
     else this.#serveQueues();
   }
 
-  /** Whether somebody may hold the lock who has not said so yet. */
+  /** Whether the lock may be held by a client that has not reported yet. */
   #isKept(lock: string): boolean {
     return this.isRecovering && (this.#awaited?.keepsBack(hashOf(lock)) ?? true);
   }
@@ -300,7 +304,10 @@ export class Partition {
     return this.isRecovering && (this.#awaited?.mayClaim(client, hashOf(lock)) ?? true);
   }
 
-  /** Grants what is not kept back any more. Tries that have waited for that do not wait for other holders. */
+  /**
+   * Grants the locks that are no longer reserved. A queued `try` waited only for the recovery, so it fails if the lock
+   * is held.
+   */
   #serveQueues(): void {
     for (const lock of [...this.locks.values()]) {
       if (lock.queue.length === 0 || this.#isKept(lock.name)) continue;
@@ -320,7 +327,7 @@ export class Partition {
   ): Entry {
     const since = this.#options.wall();
     const lock = this.#lockOf(name);
-    // Without spreads, which take longer than all else here.
+    // Avoid spread syntax here: it would take longer than the rest of the method.
     const entry: Entry = {
       client,
       id,
@@ -342,7 +349,7 @@ export class Partition {
     return entry;
   }
 
-  /** A hold from before this epoch. If claims contradict each other, the later grants count. */
+  /** Restores a hold from an earlier epoch. If claims conflict, the later grant wins. */
   #claim(client: string, claim: Claim): boolean {
     const [, name, mode, weight, of, , epoch, counter] = claim;
     if (epoch >= this.epoch) return false;
@@ -359,7 +366,7 @@ export class Partition {
     return true;
   }
 
-  /** Queues it by its ticket, or at the end with a new one. */
+  /** Inserts a waiter in ticket order. A waiter without a ticket gets a new one, and goes to the end. */
   #enqueue(client: string, claim: Claim, isTry: boolean): Entry {
     const [, , , , , , epoch, counter] = claim;
     const entry = this.#add(client, claim, isTry);
@@ -383,7 +390,7 @@ export class Partition {
     else among.splice(among.indexOf(entry), 1);
   }
 
-  /** Grants the lock to those who may have it, in the order of the queue. */
+  /** Grants the lock to waiters in queue order, as long as they are compatible with the holders. */
   #serve(lock: KeptLock): void {
     const { queue, holders, name } = lock;
     if (queue.length > 0 && !this.#isKept(name)) {
@@ -393,7 +400,7 @@ export class Partition {
         this.#grant(next);
       }
     }
-    // It may have been emptied before, and there be another one of its name.
+    // Compare identity: this object may already have been deleted and replaced by a new lock of the same name.
     const isEmpty = holders.length + queue.length === 0;
     if (isEmpty && this.locks.get(name) === lock) this.locks.delete(name);
   }

@@ -3,7 +3,7 @@ import { partitionOf, type Question } from './messages.ts';
 import type { Entry, KeptLock } from './kept-lock.ts';
 import type { Limits, Partition } from './partition.ts';
 
-/** One holder or waiter, as people see it. */
+/** One holder or waiter in the response to a query. */
 export interface ToldEntry {
   readonly session: string;
   readonly id: number;
@@ -11,22 +11,22 @@ export interface ToldEntry {
   readonly weight: number;
   readonly of: number;
   readonly data: string | null;
-  /** Of a holder, as text. */
+  /** The fencing token of a holder, as a decimal string. */
   readonly fence: string | null;
   /** The reason of a request to release the lock. */
   readonly asked: string | null;
-  /** Milliseconds since the epoch, by the server's clock. */
+  /** Unix time in ms, by the server's clock. */
   readonly since: number;
 }
 
 export interface ToldLock {
   readonly lock: string;
-  /** The first of them. */
+  /** The first holders, up to a limit. `holding` is the total number. */
   readonly holders: readonly ToldEntry[];
   readonly holding: number;
-  /** The permits of all holders. */
+  /** The number of permits that all holders use together. */
   readonly weight: number;
-  /** The first of them. */
+  /** The first waiters, up to a limit. `waiting` is the total number. */
   readonly queue: readonly ToldEntry[];
   readonly waiting: number;
 }
@@ -41,7 +41,7 @@ export interface ToldList {
 export interface ToldState {
   readonly epoch: number;
   readonly isRecovering: boolean;
-  /** Holds and waits. */
+  /** Total number of holds and waits. */
   readonly entries: number;
   readonly ofBusiestClient: number;
   readonly longestQueue: number;
@@ -49,32 +49,32 @@ export interface ToldState {
   readonly limits: Limits & { readonly connections: number };
 }
 
-/** The answer to each question. */
+/** The response type of each query. */
 export interface Told {
   readonly list: ToldList;
-  /** Null if nobody holds it or waits. */
+  /** Null if the lock has no holder and no waiter. */
   readonly lock: { readonly lock: ToldLock | null };
   readonly ask: { readonly asked: number };
   readonly take: { readonly taken: boolean; readonly lock: ToldLock | null };
   readonly state: ToldState;
 }
 
-/** One answer has so many locks at most, and so many holders and waiters of each. */
+/** Limits of one response: the number of locks, and the number of holders and of waiters per lock. */
 const MOST_LOCKS = 500;
 const MOST_ENTRIES = 100;
-/** It ends after the lock with which it has so many characters, roughly: other clients wait meanwhile. */
+/** A page ends once it has about this many characters, because other clients wait while it is built. */
 const MOST_CHARACTERS = 200_000;
-/** Of an entry without its metadata. */
+/** Estimated length of an entry without its metadata. */
 const ENTRY_CHARACTERS = 150;
 
 /**
- * What a server tells people about its locks, one partition at a time.
+ * Handles an admin query. Each query concerns one partition.
  *
- * - `list`: locks of `partition` by name, after the name `after`
+ * - `list`: the locks of `partition`, sorted by name, starting after the name `after`
  * - `lock`: one lock, by `name`
- * - `ask`: asks the holders of `name` to release it, with a `reason`, or the one with this `session` and `id`
+ * - `ask`: sends a release request with a `reason` to all holders of `name`, or to the one with this `session` and `id`
  * - `take`: takes the lock `name` from the holder with this `session` and `id`
- * - `state`: of `partition`
+ * - `state`: statistics of `partition`
  *
  * @returns null if this server does not own the partition
  */
@@ -131,7 +131,10 @@ function list(partition: Partition, after: string): ToldList {
   };
 }
 
-/** The first locks by name, and one more if there are more. Sorts few of them, as there may be a hundred thousand. */
+/**
+ * Returns the next page of locks by name, plus one lock if there are more. Avoids sorting all locks, as there may be
+ * 100,000.
+ */
 function firstAfter(locks: Iterable<KeptLock>, after: string): readonly KeptLock[] {
   const most = MOST_LOCKS + 1;
   let first: KeptLock[] = [];

@@ -1,9 +1,9 @@
 import { leaseName } from '../../protocol/lease-name.ts';
 
 export interface ServiceNames {
-  /** Exists since its first server began. */
+  /** The Lease that marks the service as existing. The first server creates it. */
   readonly service: string;
-  /** What the servers share by `shards`, whose group and locks have names that begin with this. */
+  /** The name that the servers pass to `shards`. It is the prefix of their group and of their partition locks. */
   readonly shards: string;
   readonly partition: (number: number) => string;
 }
@@ -14,7 +14,8 @@ export const SERVER_ROLE = 'server';
 const MEMBERS = '.members';
 
 /**
- * All names begin with that of the Lease which a lock of this name would have. So whoever knows one of them knows the others.
+ * Returns the Lease names of a service. All start with the Lease name of a lock called `name`, so each can be derived
+ * from any other.
  *
  * @throws LeaseholdError `INVALID_ARGUMENT`
  */
@@ -26,12 +27,15 @@ export function serviceNames(name: string): ServiceNames {
   return { service: leaseName(service).lease, shards: service, partition };
 }
 
-/** The group of its servers, which clients follow. */
+/** The name of the group of the service's servers, which clients watch. */
 export function membersOf(name: string): string {
   return `${serviceNames(name).shards}${MEMBERS}`;
 }
 
-/** The name of the service whose servers this Lease lists, if it does. Both names stand for the same service. */
+/**
+ * The inverse of {@link membersOf}; undefined for other Leases. The result may differ from the original name, but
+ * identifies the same service.
+ */
 export function serviceOfMembers(lease: string): string | undefined {
   const suffix = `.server${MEMBERS}`;
   return lease.endsWith(suffix) ? lease.slice(0, -suffix.length) : undefined;
