@@ -6,7 +6,7 @@ const DNS_SUBDOMAIN = /^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0
 const MOST_NAME_CHARACTERS = 1_024;
 const MOST_LABEL_CHARACTERS = 63;
 
-/** The Lease for a name. */
+/** The name of a lock or election, and the name of the Lease that stores it. */
 export interface LeaseName {
   /** `metadata.name` of the Lease: a DNS subdomain. */
   readonly lease: string;
@@ -15,9 +15,9 @@ export interface LeaseName {
 }
 
 /**
- * The Lease of a lock or election. A DNS subdomain is used as it is. Any other string becomes a
- * readable slug and 16 hex digits of its SHA-256, which two names share only with a probability of
- * 2^-64. The name of the Lease itself stands for the same Lease.
+ * Maps the name of a lock or election to a Lease name. A DNS subdomain is used unchanged. Any other string becomes a
+ * readable slug and 16 hex digits of its SHA-256, so two names collide with a probability of 2^-64. A resulting Lease
+ * name maps to itself.
  */
 export function leaseName(original: string): LeaseName {
   if (typeof original !== 'string' || original === '' || original.length > MOST_NAME_CHARACTERS) {
@@ -57,7 +57,7 @@ export function sessionPrefix(host: string): string {
 }
 
 function hashOf(name: string): string {
-  // Half of a surrogate pair, as a cut may leave it, cannot be encoded in UTF-8.
+  // A lone surrogate, which truncating a string can leave behind, cannot be encoded in UTF-8.
   const bytes = Buffer.from(name, name.isWellFormed() ? 'utf8' : 'utf16le');
   return builtins.crypto.createHash('sha256').update(bytes).digest('hex').slice(0, 16);
 }

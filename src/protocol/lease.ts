@@ -34,22 +34,25 @@ export const LEASE_API_VERSION = 'coordination.k8s.io/v1';
 export const ROLE_LABEL = 'leasehold.dev/role';
 export const POD_UID_LABEL = 'leasehold.dev/pod-uid';
 export const CONTAINER_ANNOTATION = 'leasehold.dev/container';
-/** In that annotation: programs in any container rely on this process. No container has this name, so no end of one is a proof. */
+/**
+ * A value of the container annotation: programs in any container may rely on this process. No container has this name,
+ * so a container's termination never proves the session dead.
+ */
 export const ANY_CONTAINER = '*';
 export const NAME_ANNOTATION = 'leasehold.dev/name';
 export const PERMITS_ANNOTATION = 'leasehold.dev/permits';
 export const VOID_ANNOTATION = 'leasehold.dev/void';
 export const CHALLENGE_ANNOTATION = 'leasehold.dev/challenge';
-/** On a session: the SHA-256 of a secret by which its process proves to lock servers that the session is its own. */
+/** On a session: the SHA-256 of the secret with which its process authenticates to lock servers. */
 export const SECRET_ANNOTATION = 'leasehold.dev/secret';
-/** On a session: waits of its process during which it keeps other holds. */
+/** On a session: the locks that its process waits for while it holds others, for deadlock detection. */
 export const WAITS_ANNOTATION = 'leasehold.dev/waits';
 export const TRANSFER_ANNOTATION = 'leasehold.dev/transfer-to';
-/** On a free Lease whose last leader is ending: for how many seconds that was a candidate. */
+/** On a Lease released by a leader that is shutting down: how many seconds that leader was a candidate. */
 export const STOOD_ANNOTATION = 'leasehold.dev/stood';
 export const RESIGN_ANNOTATION = 'leasehold.dev/resign';
 export const RESIGN_TO_ANNOTATION = 'leasehold.dev/resign-to';
-/** On an election's Lease: who led before, for people. */
+/** On an election's Lease: the previous leader, for display only. */
 export const LAST_TERM_ANNOTATION = 'leasehold.dev/last-term';
 /** The term that `leasehold.dev/value` and `leasehold.dev/priority` belong to. */
 export const TERM_ANNOTATION = 'leasehold.dev/term';
@@ -63,23 +66,23 @@ export const ENABLED = 'enabled';
 export const HOLDER_PRINCIPAL_ANNOTATION = 'leasehold.dev/holder-principal';
 
 /**
- * Formats a time as MicroTime of Kubernetes: RFC 3339 with six fraction digits. The API server
- * refuses the three digits of `Date.toISOString()`.
+ * Formats a time as a Kubernetes MicroTime: RFC 3339 with six fraction digits. The API server rejects the three digits
+ * of `Date.toISOString()`.
  *
- * @param wall - milliseconds since the epoch; the fraction becomes microseconds
+ * @param wall - Unix time in ms; the fraction becomes microseconds
  */
 export function microTime(wall: number): string {
   const whole = Math.floor(wall);
   const at = new Date(whole);
   const two = (value: number): string => String(value).padStart(2, '0');
-  // `Date.toISOString()` loads the time zones, which take megabytes.
+  // Avoid `Date.toISOString()`: it loads the time zone data, which uses megabytes of memory.
   const date = [at.getUTCFullYear(), at.getUTCMonth() + 1, at.getUTCDate()].map(two).join('-');
   const time = [at.getUTCHours(), at.getUTCMinutes(), at.getUTCSeconds()].map(two).join(':');
   const micros = at.getUTCMilliseconds() * 1_000 + Math.floor((wall - whole) * 1_000);
   return `${date}T${time}.${String(micros).padStart(6, '0')}Z`;
 }
 
-/** The Lease with these annotations besides its other ones. Those that are undefined or null are removed. */
+/** Returns a copy of the Lease with these annotations merged in. An undefined or null value removes the annotation. */
 export function annotated(
   lease: Lease,
   notes: Readonly<Record<string, string | null | undefined>>,

@@ -3,15 +3,15 @@ import { MOST_LOCK_DELAY, type Entry } from './entry.ts';
 import { invalid } from '../util/errors.ts';
 
 /**
- * How long the entry of a holder counts after the death of its owner: milliseconds. Each process counts from the moment
- * at which it first saw the death. A waiter has no lock-delay, nor has an entry that its living owner disowns.
+ * How long a holder's entry stays after the death of its owner, in ms. Each process counts from when it first saw the
+ * death. Waiters have no lock-delay, and neither do entries that a live owner has abandoned.
  */
 export function lockDelayOf({ lockDelay, seen }: Pick<Entry, 'lockDelay' | 'seen'>): number {
   // Only waiters have `seen`.
   return seen === undefined ? lockDelay * 1_000 : 0;
 }
 
-/** The option as a lock record holds it: whole seconds, or undefined if there is no delay. */
+/** Converts the option to its stored form: whole seconds, or undefined if there is no delay. */
 export function lockDelaySeconds(
   duration: Duration | undefined,
   what = 'lockDelay',

@@ -2,13 +2,16 @@ import type { Entry } from './entry.ts';
 import { invalid } from '../util/errors.ts';
 import { isObject } from '../util/json-fields.ts';
 
-/** Data about a hold, a wait or a member of a group, for people and programs: for example a reason or an address. */
+/** Application data attached to a hold, a wait or a group member, such as a reason or an address. */
 export type Metadata = Readonly<Record<string, string | number | boolean>>;
 
 /** Each change of a record is sent to all processes that watch it, so entries have to be small. */
 const MOST_CHARACTERS = 256;
 
-/** The metadata as a field of an entry: JSON without spaces, as these separate fields. Undefined if there is none. */
+/**
+ * Formats metadata as a field of an entry: JSON without spaces, because spaces separate the fields. Undefined if there
+ * is none.
+ */
 export function formatMetadata(metadata: Metadata): string;
 export function formatMetadata(metadata: Metadata | undefined): string | undefined;
 export function formatMetadata(metadata: Metadata | undefined): string | undefined {
@@ -26,10 +29,10 @@ export function formatMetadata(metadata: Metadata | undefined): string | undefin
 }
 
 /**
- * The same metadata, as {@link formatMetadata} returns it, with the end of the hold as `until`: unless the caller has given
- * that key, or it would be too long.
+ * Adds the end of the hold as `until` to metadata from {@link formatMetadata}, unless the caller has set that key or
+ * the result would be too long.
  *
- * @param until - milliseconds since the epoch
+ * @param until - Unix time in ms
  */
 export function withUntil(data: string | undefined, until: number): string | undefined {
   const metadata = JSON.parse(data ?? '{}') as Metadata;
@@ -53,7 +56,7 @@ export function metadataOf({ text }: Entry): Metadata | undefined {
   }
 }
 
-/** The reason of a request to release a lock. */
+/** Validates the length of the reason in a release request. */
 export function checkReason(reason: string): void {
   if (reason.length <= MOST_CHARACTERS) return;
   throw invalid(

@@ -18,7 +18,7 @@ export function mayHoldBeside(
   return holders.every(isAlike) && weightOf([...holders, entry]) <= limitOf(entry, resized);
 }
 
-/** Whether two programs disagree about a name: whether it is a semaphore, or how many permits that has. */
+/** Whether two programs disagree on whether a lock is a semaphore, or on its number of permits. */
 export function contradicts(
   wanted: { readonly mode: Mode; readonly of?: number },
   entry: Entry,
@@ -28,7 +28,7 @@ export function contradicts(
   return entry.mode !== wanted.mode || entry.of !== wanted.of;
 }
 
-/** The number of permits that counts for the program of this entry. */
+/** The effective number of permits for this entry, taking a resize into account. */
 export function limitOf({ of }: Pick<Entry, 'of'>, resized: Resizing | undefined): number {
   return resized && resized.stated === of ? resized.limit : (of ?? 0);
 }

@@ -7,22 +7,22 @@ import {
   type Try,
 } from './schedule.ts';
 
-/** For how long after a tick or a request the run may begin, unless missed ticks are run late. */
+/** How long after a tick or a manual trigger the run may still start, unless the job catches up on missed ticks. */
 export const LATE_MS = 60_000;
-/** A try that has less time than this is not worth its start. It is also the least `atMost`. */
+/** A retry does not start if less than this time is left. This is also the minimum of `atMost`. */
 const SHORTEST_TRY_MS = 1_000;
 
-/** What tells whether a tick is tried again. */
+/** The fields of a schedule that determine whether a tick is retried. */
 type Tried = Pick<ScheduleRecord, 'run' | 'last' | 'pausing'>;
 
-/** A reason to begin a run. Times are milliseconds since the epoch. */
+/** A run that is due, with the time window in which it may start. Times are Unix time in ms. */
 export interface Occasion extends Try {
   readonly tick: number;
-  /** The run may not begin sooner. */
+  /** The earliest start time. */
   readonly notBefore: number;
-  /** The run may not begin later. */
+  /** The latest start time. */
   readonly until: number;
-  /** When the time of the run is up, besides `atMost`. */
+  /** A deadline for the run, in addition to `atMost`. */
   readonly ends: number;
 }
 
@@ -41,7 +41,7 @@ export function firstTry(
     retries: plan.retries,
     firstBegan: undefined,
     request: undefined,
-    // The clock of the process that began it may be ahead.
+    // Cap the previous start at `now`: the clock of the process that started that run may be ahead.
     notBefore:
       plan.atLeast === 0 || began === undefined ? -Infinity : Math.min(began, now) + plan.atLeast,
     until: plan.catchUp === 'skip' ? tick + LATE_MS : Infinity,
@@ -50,17 +50,18 @@ export function firstTry(
 }
 
 /**
- * The next try of the latest tick that was begun. If its run has not ended, its process must be dead.
+ * The next retry of the latest started tick. If that tick's run has not ended, the caller must know that its process is
+ * dead.
  *
- * Runs of programs that do not ask for retries, or of version 0.1.0, state none, so they are never repeated.
+ * Runs of jobs without retries, and runs of version 0.1.0, store no `retries`, so they are never repeated.
  *
- * @returns undefined if the run was done, or if no try or no time is left
+ * @returns undefined if the run succeeded, or if no retry or no time is left
  */
 export function nextTry(record: Tried, plan: Plan): Occasion | undefined {
   const { run, last } = record;
   const before = run ?? last;
   if (!before || before.tick !== lastTick(record)) return undefined;
-  // What a person has triggered runs also while the job is paused.
+  // A manually triggered run is retried even while the job is paused.
   if (isPaused(record) && before.request === undefined) return undefined;
   if (!run && (last?.outcome === 'done' || last?.outcome === 'timed-out')) return undefined;
   const { tick, tryNumber, retries, request, began } = before;
@@ -68,7 +69,8 @@ export function nextTry(record: Tried, plan: Plan): Occasion | undefined {
   const firstBegan = before.firstBegan ?? began;
   const ends = firstBegan + plan.atMost;
   const until = ends - SHORTEST_TRY_MS;
-  // No death is looked for sooner than a ttl after the begin. A run that its process has stopped can go on at once.
+  // A crashed run is retried no sooner than one TTL after its start. A run that its process stopped is retried
+  // immediately.
   const afterFailure = last?.outcome === 'failed' ? plan.backoff * 2 ** (tryNumber - 1) : 0;
   const pause = run ? run.ttl * 1_000 : afterFailure;
   const over = run ? began : (last?.ended ?? began);
@@ -86,7 +88,7 @@ export function nextTry(record: Tried, plan: Plan): Occasion | undefined {
   };
 }
 
-/** The run that somebody has asked for. Its tick is the present time, so that no tick of the schedule is taken for it. */
+/** The run for a manual trigger. Its tick is the current time, so that it does not use up a scheduled tick. */
 export function requestedRun(
   record: ScheduleRecord,
   plan: Plan,

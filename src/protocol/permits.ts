@@ -1,7 +1,7 @@
-/** A change of a semaphore's number of permits, from its record. */
+/** An override of a semaphore's number of permits, stored in its record. */
 export interface Resizing {
   readonly limit: number;
-  /** The number that the programs state. The change counts only for these. */
+  /** The number of permits that the programs state. The override applies only to programs that state this number. */
   readonly stated: number;
 }
 
@@ -11,7 +11,7 @@ export function formatResizing({ limit, stated }: Resizing): string {
   return `limit=${String(limit)} stated=${String(stated)}`;
 }
 
-/** Undefined if it cannot be read. */
+/** Returns undefined if the text is malformed. */
 export function parseResizing(text: string): Resizing | undefined {
   const [, limit, stated] = /^limit=([0-9]{1,7}) stated=([1-9][0-9]{0,6})$/.exec(text) ?? [];
   if (limit === undefined || stated === undefined) return undefined;
@@ -19,7 +19,7 @@ export function parseResizing(text: string): Resizing | undefined {
   return Math.max(resized.limit, resized.stated) <= MOST_PERMITS ? resized : undefined;
 }
 
-/** Whether a semaphore, or one of its holders, can have this number of permits. */
+/** Whether the value is a valid number of permits for a semaphore or one of its holders. */
 export function isPermits(value: number | undefined): value is number {
   return Number.isSafeInteger(value) && Number(value) >= 1 && Number(value) <= MOST_PERMITS;
 }

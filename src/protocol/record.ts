@@ -18,19 +18,19 @@ export interface LockRecord {
   readonly uid: string;
   readonly version: bigint;
   readonly holders: readonly Entry[];
-  /** In the order of grants. */
+  /** In the order in which the waiters will be granted the lock. */
   readonly queue: readonly Entry[];
   /** Attempt ids of holder annotations that cannot be read. They block the lock. */
   readonly unreadableHolders: readonly string[];
   /** Attempt ids of queue annotations that cannot be read. They are ignored. */
   readonly unreadableQueue: readonly string[];
-  /** A change of the number of permits, if any. Then the record exists even if nobody uses it. */
+  /** An override of the number of permits. While it is set, the record is kept even without holders or waiters. */
   readonly resized: Resizing | undefined;
   /** Reasons of requests to release the lock, by attempt id of the holder. */
   readonly releaseRequests: ReadonlyMap<string, string>;
 }
 
-/** Parses the Lease of a lock. Throws `FOREIGN_LEASE` if it is none of leasehold, or has a `strategy`. */
+/** Parses the Lease of a lock. Throws `FOREIGN_LEASE` if it is not a leasehold lock, or has a `strategy`. */
 export function parseRecord(lease: Lease): LockRecord {
   const { annotations = {} } = lease.metadata;
   const { entries: holders, unreadable: unreadableHolders } = entriesIn(annotations, HOLDER_PREFIX);
@@ -59,7 +59,7 @@ export function parseRecord(lease: Lease): LockRecord {
   };
 }
 
-/** Ids of those that cannot be read are in `unreadable`. */
+/** Parses the annotations with this prefix. The ids of malformed entries are returned in `unreadable`. */
 function entriesIn(annotations: Readonly<Record<string, string>>, prefix: string) {
   const entries: Entry[] = [];
   const unreadable: string[] = [];
@@ -83,7 +83,7 @@ function byTurn(a: Entry, b: Entry): number {
   return left === right ? byId(a, b) : left < right ? -1 : 1;
 }
 
-/** The record of a lock; undefined if there is none, or if the Lease is something else by now. */
+/** Parses a lock record; undefined if the Lease is missing or is not a lock. */
 export function recordIn(lease: Lease | undefined): LockRecord | undefined {
   return lease && unlessThrown(() => parseRecord(lease));
 }

@@ -19,7 +19,9 @@ import {
   type Try,
 } from './schedule.ts';
 
-/** How many runs the record contains besides the last one. Each change is sent to all processes that run the job. */
+/**
+ * Number of runs kept besides the last one. It is small because every process that runs the job receives each change.
+ */
 const MOST_EARLIER = 4;
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -33,8 +35,8 @@ export function newSchedule(name: LeaseName, namespace: string, plan: Plan, wall
 }
 
 /**
- * The record with this run. If another run was there, it becomes the last one, with outcome `lost`. A request that the run
- * answers is removed in the same write, so that it is answered once.
+ * The Lease with this run as the current one. An unfinished previous run becomes the last run, with outcome `lost`. The
+ * same write removes the run's trigger request, so that each request starts only one run.
  */
 export function withRun(record: ScheduleRecord, plan: Plan, run: RunEntry, wall: number): Lease {
   const { run: before, request } = record;
@@ -60,7 +62,7 @@ export function withEnd(record: ScheduleRecord, last: LastRun, wall: number): Le
   );
 }
 
-/** The record as it was before a run that did not start. Keeps what people have changed since. */
+/** Restores the record to its state before a run that did not start. Keeps a pause or trigger that was added since. */
 export function withoutRun(record: ScheduleRecord, before: ScheduleRecord, wall: number): Lease {
   const { metadata, spec } = before.lease;
   const old = metadata.annotations ?? {};
@@ -90,7 +92,7 @@ export function withRequest({ lease }: ScheduleRecord, request: RunRequest | und
 
 type Notes = Readonly<Record<string, string | undefined>>;
 
-/** The previous last run moves to the earlier ones. */
+/** Stores a new last run, and moves the previous one to the list of earlier runs. */
 function withLast({ last: before, earlier }: ScheduleRecord, last: LastRun): Notes {
   const runs = [...(before ? [before] : []), ...earlier].slice(0, MOST_EARLIER);
   return {
@@ -153,7 +155,7 @@ function lastFields(last: LastRun): Fields {
   };
 }
 
-/** Nothing for a job without retries. */
+/** Omits default values, so a job without retries stores none of these fields. */
 function tryFields({ tryNumber, retries, firstBegan, request }: Try): Fields {
   return {
     tryNumber: tryNumber === 1 ? undefined : tryNumber,

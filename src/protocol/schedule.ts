@@ -9,7 +9,7 @@ import type { Timing } from './ticks.ts';
 export const PLAN_ANNOTATION = 'schedule.leasehold.dev/plan';
 export const RUN_ANNOTATION = 'schedule.leasehold.dev/run';
 export const LAST_ANNOTATION = 'schedule.leasehold.dev/last';
-/** Version 0.1.0 keeps these as they are. Of the ones above it keeps only the fields that it knows. */
+/** Version 0.1.0 preserves the following annotations. In the ones above, it preserves only the fields that it knows. */
 export const EARLIER_ANNOTATION = 'schedule.leasehold.dev/earlier';
 export const PAUSED_ANNOTATION = 'schedule.leasehold.dev/paused';
 export const REQUEST_ANNOTATION = 'schedule.leasehold.dev/request';
@@ -22,24 +22,24 @@ type CatchUp = 'skip' | 'last';
 /** When and how to run a job, as the program states it. Times are milliseconds. */
 export interface Plan extends Timing {
   readonly atMost: number;
-  /** The minimal time between the starts of two runs. */
+  /** The minimum time between the starts of two runs. */
   readonly atLeast: number;
   readonly catchUp: CatchUp;
-  /** How often a tick may be tried again. */
+  /** Maximum number of retries of a tick. */
   readonly retries: number;
-  /** The pause before the second try. It doubles with each further one. */
+  /** The delay before the first retry. It doubles with each further retry. */
   readonly backoff: number;
 }
 
-/** Which try of its tick a run is. */
+/** The retry state of a run. */
 export interface Try {
-  /** From 1. */
+  /** Starts at 1. */
   readonly tryNumber: number;
-  /** How often the tick may be tried again after its first try. */
+  /** Maximum number of retries after the first try. */
   readonly retries: number;
   /** When the first try began. Undefined if this is the first one. */
   readonly firstBegan: number | undefined;
-  /** The id of the {@link RunRequest} that it answers. */
+  /** The id of the {@link RunRequest} that triggered the run. */
   readonly request: string | undefined;
 }
 
@@ -48,15 +48,15 @@ export interface RunEntry extends Try {
   readonly id: string;
   readonly session: string;
   readonly sessionUid: string;
-  /** Seconds. */
+  /** In seconds. */
   readonly ttl: number;
-  /** Name of the process, for people. */
+  /** The name of the process, for display only. */
   readonly process: string;
   readonly tick: number;
   readonly began: number;
-  /** Milliseconds. */
+  /** In milliseconds. */
   readonly atMost: number;
-  /** The fencing token that the work has. */
+  /** The fencing token that is passed to the work. */
   readonly fence: bigint;
 }
 
@@ -67,18 +67,18 @@ export interface RunEntry extends Try {
 const RUN_OUTCOMES = ['done', 'failed', 'timed-out', 'stopped', 'lost'] as const;
 export type RunOutcome = (typeof RUN_OUTCOMES)[number];
 
-/** Somebody has paused the job. Times are milliseconds since the epoch. */
+/** A current or past pause of the job. Times are Unix time in ms. */
 export interface Pausing {
-  /** Undefined if it cannot be read. */
+  /** When the job was paused; undefined if the annotation is malformed. */
   readonly since: number | undefined;
   /** When the job was resumed. Ticks up to then stay skipped. */
   readonly until: number | undefined;
-  /** A user of the API server or a process, while the job is paused. */
+  /** The Kubernetes user or the process that paused the job. Set only while it is paused. */
   readonly by?: string | undefined;
   readonly reason?: string | undefined;
 }
 
-/** Somebody wants the job to run once, outside of its schedule. */
+/** A request to run the job once, outside of its schedule. */
 export interface RunRequest {
   readonly id: string;
   /** Milliseconds since the epoch. */
@@ -101,7 +101,7 @@ export interface ScheduleRecord {
   readonly version: bigint;
   /** Milliseconds since the epoch. */
   readonly createdAt: number | undefined;
-  /** Written by a newer version of leasehold, so this one never changes it. */
+  /** Whether a newer version of leasehold wrote the record. This version then never modifies it. */
   readonly isNewer: boolean;
   readonly plan: Plan | undefined;
   readonly run: RunEntry | undefined;
@@ -147,14 +147,17 @@ export function parseSchedule(lease: Lease): ScheduleRecord {
   return { ...known, plan, run, last, ...extrasOf(annotations ?? {}) };
 }
 
-/** What no guarantee depends on. Parts that cannot be read are omitted, as the job can run without them. */
+/**
+ * Parses the annotations that no guarantee depends on. Malformed ones are ignored, because the job can run without
+ * them.
+ */
 function extrasOf(
   annotations: Readonly<Record<string, string>>,
 ): Pick<ScheduleRecord, 'earlier' | 'pausing' | 'request'> {
   const read = <T>(key: string, as: (fields: Fields) => T): T | undefined =>
     unlessThrown(() => as(objectOf(JSON.parse(annotations[key] ?? ''))));
   const runs = read(EARLIER_ANNOTATION, ({ runs: all }) => all);
-  // Any value pauses the job, so that people can do it by `kubectl annotate`.
+  // Any value pauses the job, so that users can pause it with `kubectl annotate`.
   const isPausing = annotations[PAUSED_ANNOTATION] !== undefined;
   const unknown = { since: undefined, until: undefined };
   return {
@@ -182,7 +185,7 @@ function planOf(fields: Fields): Plan {
 }
 
 function pausingOf(fields: Fields): Pausing {
-  // If these two cannot be read, the end of the pause still counts.
+  // Parse `by` and `reason` leniently, so that malformed values do not hide the end of the pause.
   const [by, reason] = [fields.by, fields.reason].map((said) => {
     return typeof said === 'string' && said !== '' ? said : undefined;
   });
@@ -240,23 +243,23 @@ export function lastBegan({ run, last }: ScheduleRecord): number | undefined {
   return Math.max(run.began, last.began);
 }
 
-/** Whether a person wants that no tick of the job begins. */
+/** Whether the job is paused, so that no tick may start. */
 export function isPaused({ pausing }: Pick<ScheduleRecord, 'pausing'>): boolean {
   return pausing !== undefined && pausing.until === undefined;
 }
 
-/** Whether the tick is skipped, as the job is paused, or was when it was due. */
+/** Whether the tick is skipped because the job is paused, or was paused when the tick was due. */
 export function isSkipped(record: ScheduleRecord, tick: number): boolean {
   return isPaused(record) || tick <= (record.pausing?.until ?? -Infinity);
 }
 
-/** What a run and its end have in common. */
+/** The fields that a current run shares with the record of a finished run. */
 export function startOf(run: RunEntry): Omit<LastRun, 'ended' | 'outcome' | 'message'> {
   const { tick, began, process, session, tryNumber, retries, firstBegan, request } = run;
   return { tick, began, process, session, tryNumber, retries, firstBegan, request };
 }
 
-/** The run as an entry of its session, to check whether it is dead. */
+/** Converts a run to a lock entry, so that the death detection for locks can check its session. */
 export function entryOf(
   run: Pick<RunEntry, 'id' | 'session' | 'sessionUid' | 'ttl'> & Partial<RunEntry>,
 ): Entry {

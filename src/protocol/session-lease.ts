@@ -48,19 +48,22 @@ export function isSession(lease: Lease): boolean {
   return lease.metadata.labels?.[ROLE_LABEL] === 'session' && !lease.spec?.strategy;
 }
 
-/** Whether the session was revoked. It is then dead for everybody, and loses all of its locks. */
+/** Whether the session was revoked. All processes then treat it as dead, and it loses all its locks. */
 export function isBlank(lease: Lease): boolean {
   return !lease.spec?.holderIdentity;
 }
 
-/** Tells one renewal from the next. The resourceVersion also changes when others label a dead session. */
+/**
+ * A value that changes with each renewal. The resourceVersion is not suitable: it also changes when a dead session is
+ * labeled.
+ */
 export function heartbeat(lease: Lease | undefined, uid: string): string {
-  // Deleted, or deleted and made again: in both cases the session itself is missing.
+  // A Lease that was deleted and recreated has another uid, and also counts as missing.
   if (!lease || lease.metadata.uid !== uid) return 'missing';
   return `${lease.spec?.holderIdentity ?? ''} ${lease.spec?.renewTime ?? ''}`;
 }
 
-/** The session as its revocation writes it. */
+/** Returns the session's Lease in its revoked form, with an empty `holderIdentity`. */
 export function blanked(lease: Lease, now: string): Lease {
   return {
     ...annotated(lease, { [CHALLENGE_ANNOTATION]: undefined }),
@@ -68,7 +71,7 @@ export function blanked(lease: Lease, now: string): Lease {
   };
 }
 
-/** The attempts that the session's owner has disowned. */
+/** The ids of the attempts that the session's owner has abandoned. */
 export function voidAttempts(lease: Lease): ReadonlySet<string> {
   const text = lease.metadata.annotations?.[VOID_ANNOTATION] ?? '';
   return new Set(text.split(' ').filter((id) => id !== ''));
@@ -79,7 +82,7 @@ export function renewedAtServer(lease: Lease): number | undefined {
   return lastWrite(lease, 'f:renewTime')?.at;
 }
 
-/** The field manager that wrote `spec.holderIdentity` last. If the session is blank, that one revoked it. */
+/** The field manager that last wrote `spec.holderIdentity`. For a revoked session, this identifies the revoker. */
 export function revokerOf(lease: Lease): string | undefined {
   return lastWrite(lease, 'f:holderIdentity')?.manager;
 }

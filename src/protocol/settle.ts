@@ -9,7 +9,7 @@ import {
   type LockRecord,
 } from './record.ts';
 
-/** How to change a lock record, if it has not changed since it was read. */
+/** The change to apply to a lock record, provided that the record is unchanged since it was read. */
 export type Settlement = { readonly action: 'none' } | RecordChange;
 
 /** A settlement that has to be written. */
@@ -17,7 +17,10 @@ export type RecordChange =
   | { readonly action: 'delete' }
   | {
       readonly action: 'write';
-      /** Annotations to set, or to remove if `null`. Those of `granted` lack `since`, as this function has no clock. */
+      /**
+       * Annotations to set, or to remove if `null`. The entries in `granted` lack `since`, because `settle` has no
+       * clock.
+       */
       readonly annotations: Readonly<Record<string, string | null>>;
       readonly holderIdentity: string;
       readonly granted: readonly Entry[];
@@ -25,12 +28,12 @@ export type RecordChange =
     };
 
 /**
- * Computes the next state of a lock. It removes entries that are dead or leaving, grants the lock
- * to the first waiters as far as possible, and deletes the record if nobody is left. As it is a
- * pure function, the releasing holder, waiters and the operator compute the same state. The
- * compare-and-swap on `record.version` lets exactly one of them write it.
+ * Computes the next state of a lock. It removes entries that are dead or leaving, grants the lock to the first waiters
+ * as far as their modes allow, and deletes the record if no entry is left. As it is a pure function, the releasing
+ * holder, waiters and the operator compute the same state. The compare-and-swap on `record.version` lets exactly one of
+ * them write it.
  *
- * @param isDead - whether the entry's session is proven dead, or the entry is void
+ * @param isDead - whether the entry's session is proven dead, or its attempt is abandoned
  */
 export function settle(
   record: LockRecord,
@@ -82,7 +85,7 @@ export function settle(
   for (const entry of holders) {
     if (granted.includes(entry) || entry.fence !== undefined) continue;
     if (entry.version > FORMAT_VERSION) continue;
-    // The creator does not know its fence when it writes. It is added here, for people to read.
+    // The lock's creator cannot know its fence when it writes its entry. Add the fence here, for display only.
     annotations[HOLDER_PREFIX + entry.id] = withField(entry.text, 'fence', String(record.version));
   }
   return {
@@ -109,7 +112,7 @@ export function settledLease(
   const settled = annotated(record.lease, notes);
   const { annotations = {} } = settled.metadata;
   const requests = Object.keys(annotations).filter((key) => key.startsWith(RELEASE_PREFIX));
-  // A request to release the lock goes with its holder.
+  // Remove release requests whose holder is gone.
   const answered = requests.filter((key) => !(holderKeyOf(key) in annotations));
   const granted = settlement.granted.length > 0;
   return {

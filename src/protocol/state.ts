@@ -10,18 +10,21 @@ const APPLIED_PREFIX = 'applied.leasehold.dev/';
 /** The parties that have arrived at a barrier: `party.leasehold.dev/<attempt id>`. */
 export const PARTY_PREFIX = 'party.leasehold.dev/';
 export const STATE_ROLE = 'state';
-/** Writers to keep in the record. */
+/** Maximum number of writers whose last write is kept in the record. */
 const MOST_APPLIED = 64;
 
 const STATE_VERSION = 1;
 const OF_ANY_KIND: readonly string[] = ['v', 'kind', 'writes', 'forgotten'];
 
-/** The last write of one writer. If its answer was lost, the writer finds out from this whether it was done. */
+/**
+ * The last write of one writer. If the response was lost, the writer uses this to find out whether the write was
+ * applied.
+ */
 export interface Applied {
   readonly sequence: number;
-  /** The number of the write in the record. */
+  /** The record's write count after this write. */
   readonly at: number;
-  /** The state before it, in the short form of its kind. The results can be computed from it again. */
+  /** The state before the write, in compact form. The writer can recompute the write's result from it. */
   readonly from: string;
 }
 
@@ -31,9 +34,9 @@ export interface StateRecord {
   readonly kind: string;
   /** All pairs, including unknown ones. */
   readonly fields: ReadonlyMap<string, string>;
-  /** Number of writes since its creation. */
+  /** Number of writes since the record was created. */
   readonly writes: number;
-  /** Writers whose last write was this one or an earlier one may have been removed from the record. */
+  /** Writers whose last write has this number or a lower one may have been removed from the record. */
   readonly forgotten: number;
   readonly applied: ReadonlyMap<string, Applied>;
 }
@@ -91,9 +94,9 @@ export function describeState({ kind, fields, lease }: StateRecord): string {
 }
 
 /**
- * The annotations after one more write of `writer`.
+ * The annotations after one more write by `writer`.
  *
- * @param fields - the new values of its kind; other pairs are kept
+ * @param fields - the new values of the counter, latch or barrier; other pairs are kept
  * @param entries - replace all annotations that start with `prefix`
  */
 export function writtenState(
@@ -130,7 +133,7 @@ export function newStateText(kind: string, fields: Readonly<Record<string, strin
   return formatPairs(Object.entries({ ...head, ...fields, writes: '0', forgotten: '0' }));
 }
 
-/** Parses a whole number from 0 to JavaScript's exact limit. Undefined if it is not one. */
+/** Parses a non-negative safe integer. Returns undefined for any other text. */
 export function count(text: string | undefined): number | undefined {
   if (text === undefined || !/^[0-9]{1,16}$/.test(text)) return undefined;
   const value = Number(text);

@@ -1,9 +1,9 @@
 import { unlessThrown } from '../util/errors.ts';
 import type { Lease } from './lease.ts';
 
-/** A locked state of Terraform or OpenTofu. It has no TTL: if the run dies, somebody has to unlock it. */
+/** A state lock of Terraform or OpenTofu. It has no TTL: if the run dies, the state must be unlocked by hand. */
 export interface TerraformLock {
-  /** What `force-unlock` needs. */
+  /** The lock id that `force-unlock` requires. */
   readonly id: string;
   readonly program: 'terraform' | 'tofu';
   /** `user@host` of the run. */
@@ -12,7 +12,7 @@ export interface TerraformLock {
   readonly operation: string | undefined;
   readonly version: string | undefined;
   readonly workspace: string | undefined;
-  /** By the clock of the run: milliseconds since the epoch. */
+  /** When the lock was taken, as Unix time in ms by the clock of the run. */
   readonly since: number | undefined;
 }
 
@@ -21,7 +21,7 @@ const STATE_LABEL = 'tfstate';
 const WORKSPACE_LABEL = 'tfstateWorkspace';
 const LEASE_PREFIX = 'lock-';
 
-/** Undefined if the Lease is none of a state, or the state is not locked. */
+/** Returns undefined if the Lease is not a Terraform state lock, or the state is not locked. */
 export function terraformLock(lease: Lease): TerraformLock | undefined {
   const { labels = {}, annotations = {} } = lease.metadata;
   const info = annotations[INFO_ANNOTATION];
@@ -51,7 +51,7 @@ export function stateNameOf(lease: string): string {
   return lease.startsWith(LEASE_PREFIX) ? lease.slice(LEASE_PREFIX.length) : lease;
 }
 
-/** Both write the same labels. The API server notes which program has written the holder. */
+/** Terraform and OpenTofu write the same labels, so tell them apart by the field manager of `holderIdentity`. */
 function programOf({ metadata }: Lease): TerraformLock['program'] {
   const writer = metadata.managedFields?.find(({ fieldsV1 }) => {
     const spec = fieldsV1?.['f:spec'];
@@ -60,7 +60,7 @@ function programOf({ metadata }: Lease): TerraformLock['program'] {
   return /tofu/i.test(writer?.manager ?? '') ? 'tofu' : 'terraform';
 }
 
-/** Empty if somebody has edited it so that it cannot be read. */
+/** Returns an empty object if the lock info is malformed. */
 function parsed(info: string | undefined): Readonly<Record<string, unknown>> {
   const value = unlessThrown((): unknown => JSON.parse(info ?? ''));
   return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : {};

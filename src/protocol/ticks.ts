@@ -10,7 +10,7 @@ export interface Ticks {
 }
 
 export interface Timing {
-  /** Milliseconds. */
+  /** The interval in ms. */
   readonly every: number | undefined;
   readonly cron: string | undefined;
   /** Time zone of the cron expression: an IANA name. */
@@ -34,7 +34,7 @@ function cronTicks(expression: string, timeZone: string): Ticks {
   const ticks = {
     next: (after: number) => cron.nextRun(new Date(after))?.getTime(),
     latest: (at: number) => {
-      // The parser looks for earlier seconds only, so start from the next one.
+      // `previousRuns` returns only earlier seconds, so start from the next second.
       const reference = (Math.floor(at / 1_000) + 1) * 1_000;
       return cron.previousRuns(1, new Date(reference))[0]?.getTime();
     },
@@ -44,7 +44,7 @@ function cronTicks(expression: string, timeZone: string): Ticks {
 
 function parse(expression: string, timeZone: string): Cron {
   try {
-    // Without a function it only parses the expression.
+    // Without a callback, `Cron` only parses the expression and starts no timer.
     return new Cron(expression, { timezone: timeZone, mode: '5-or-6-parts' });
   } catch (cause) {
     const why = textOf(cause);

@@ -1,7 +1,12 @@
-/** The part of a ttl at its end in which the owner no longer relies on the Lease, so that its work has time to stop. */
+/**
+ * The last fraction of the TTL, in which the owner no longer relies on the Lease, so that its work has time to stop.
+ */
 export const MARGIN = 0.2;
 
-/** Until when the owner may rely on a Lease, by its own monotonic clock, from when it sent the last renewal. */
+/**
+ * Until when the owner may rely on a Lease, by its own monotonic clock. `sentAt` is when it sent the last successful
+ * renewal.
+ */
 export function validUntil(sentAt: number, ttl: number, margin = ttl * MARGIN): number {
   return sentAt + ttl - margin;
 }

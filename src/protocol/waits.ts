@@ -7,9 +7,9 @@ import { WAITS_ANNOTATION, type Lease } from './lease.ts';
  */
 export type WaitKind = 'inside' | 'awaited' | 'yields';
 
-/** A wait of a caller that holds something, as its session announces it. */
+/** A wait by a caller that holds other locks, as published on its session. */
 export interface Wait {
-  /** Identifies the wait within its session. Never used again. */
+  /** Identifies the wait within its session. Numbers are never reused. */
   readonly number: number;
   readonly kind: WaitKind;
   readonly namespace: string;

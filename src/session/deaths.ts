@@ -6,16 +6,18 @@ import type { Parts } from '../util/parts.ts';
 import { ASKER, type LeaseApi } from '../kube/lease/lease-api.ts';
 import { WatchedSession } from './watched-session.ts';
 
-/** The most sessions that are remembered. The one that was used longest ago is forgotten first. */
+/** Maximum number of cached sessions. The least recently used one is evicted first. */
 const MOST_REMEMBERED = 2_000;
-/** How long a death counts, after the lock-delay. A restore of etcd may bring the session back to life. */
+/**
+ * How long a death is remembered after the lock-delay. It is limited because an etcd restore may revive the session.
+ */
 const FORGOTTEN_AFTER_MS = 3_600_000;
-/** Between two looks at a session that may be alive or dead. */
+/** Poll interval for a session whose liveness is not known yet. */
 const LOOK_AGAIN_MS = 500;
 
 /**
- * Which sessions of other processes are dead, as far as this process knows. That knowledge outlives the attempts
- * that gathered it, so that many short waits add up to a long one.
+ * Detects and remembers which sessions of other processes are dead. Observations outlive the attempts that made them,
+ * so that many short waits can add up to a full TTL.
  */
 export class Deaths {
   readonly #api: LeaseApi;
@@ -29,18 +31,18 @@ export class Deaths {
     this.#parts = parts;
   }
 
-  /** Whether the entry no longer counts: its session disowns it, or has been dead for the lock-delay. */
+  /** Whether the entry may be removed: its attempt is abandoned, or its session has been dead for the lock-delay. */
   readonly isDead = (entry: Entry): boolean => {
     const session = this.#known(entry);
     if (!session) return false;
     return session.isVoid(entry.id) || (session.deadFor ?? -1) >= lockDelayOf(entry);
   };
 
-  /** For how many milliseconds the entry still counts after the death of its session; 0 if it is not known to be dead. */
+  /** The remaining lock-delay of the entry in ms; 0 if its session is not known to be dead. */
   delayLeft(entry: Entry): number {
     const session = this.#known(entry);
     if (session?.deadFor === undefined || session.isVoid(entry.id)) return 0;
-    // Rounded up, because a timer for a tiny rest would fire without moving a virtual clock.
+    // Round up, because a timer for a tiny remainder would fire without advancing a virtual clock.
     return Math.max(0, Math.ceil(lockDelayOf(entry) - session.deadFor));
   }
 
@@ -78,7 +80,7 @@ export class Deaths {
       while (!isOver()) {
         const seemsAlive = await session.seemsAlive(entry, signal);
         const { lastSeen } = session;
-        // A renewal that was seen counts, whatever the clocks of the API servers say.
+        // An observed renewal proves liveness, regardless of the API servers' clocks.
         const isRenewed = before !== undefined && lastSeen !== before && lastSeen !== 'missing';
         if (!isOver() && (seemsAlive || isRenewed)) return true;
         if (lastSeen !== 'missing') before ??= lastSeen;
@@ -91,7 +93,7 @@ export class Deaths {
     }
   }
 
-  /** Asks the owner of the entry whether it knows it. The owner answers with its next renewal. */
+  /** Asks the entry's owner whether the attempt is still current. The owner responds with its next renewal. */
   async challenge({ id, session, sessionUid: uid }: Entry): Promise<void> {
     const annotations = { [CHALLENGE_ANNOTATION]: id };
     await this.#api.patch(session, { metadata: { uid, annotations } }, { fieldManager: ASKER });
@@ -108,7 +110,9 @@ export class Deaths {
     for (const cancel of this.#burials) cancel();
   }
 
-  /** What is known of the entry's session. Forgets an old death: the session is then observed again. */
+  /**
+   * Returns the cached state of the entry's session. An old death is dropped, so that the session is observed again.
+   */
   #known(entry: Entry): WatchedSession | undefined {
     const key = keyOf(entry);
     const session = this.#sessions.get(key);
@@ -122,7 +126,7 @@ export class Deaths {
     const key = keyOf(entry);
     const session = this.#known(entry) ?? this.#observe(entry);
     if (lock !== undefined) session.lock = lock;
-    // The map keeps the order of use: the session that was used longest ago comes first.
+    // Reinsert the session to keep the map in least-recently-used order.
     this.#sessions.delete(key);
     this.#sessions.set(key, session);
     this.#forget();

@@ -1,14 +1,14 @@
 import type { Entry } from '../protocol/entry.ts';
 import type { Deaths } from './deaths.ts';
 
-/** The sessions that one waiter, member or party has to follow, so that the death of their processes is noticed. */
+/** The sessions that one waiter, group member or barrier party watches, to detect the death of their processes. */
 export class FollowedSessions {
   readonly #deaths: Deaths;
   readonly #lock: string;
   readonly #unsubscribe: () => void;
   readonly #unfollow = new Map<string, () => void>();
 
-  /** @param changed - called whenever an entry turns out to be dead, also one that is not followed */
+  /** @param changed - called whenever any entry turns out to be dead, even one that is not watched here */
   constructor(deaths: Deaths, lock: string, changed: () => void) {
     this.#deaths = deaths;
     this.#lock = lock;
@@ -16,10 +16,10 @@ export class FollowedSessions {
   }
 
   /**
-   * Follows the sessions of these entries from now on, and no others.
+   * Watches the sessions of exactly these entries from now on.
    *
-   * @param turn - when this one revokes a dead session, compared with others that follow it; by default the place of
-   * the entry among `entries`
+   * @param turn - this observer's rank among all observers: a lower rank revokes a dead session sooner. Defaults to the
+   *   index of the entry in `entries`.
    */
   follow(entries: readonly Entry[], turn?: number): void {
     this.keep(entries);
@@ -29,7 +29,7 @@ export class FollowedSessions {
     }
   }
 
-  /** Goes on with those that are among these entries, and begins to follow no others. */
+  /** Stops watching the entries that are not in this list. Starts no new watches. */
   keep(entries: readonly Entry[]): void {
     const ids = new Set(entries.map(({ id }) => id));
     for (const [id, unfollow] of this.#unfollow) {

@@ -18,13 +18,13 @@ export type SessionState =
       /** `blank`: it was revoked, so it is dead. */
       readonly state: 'blank' | 'present';
       readonly lease: Lease;
-      /** The name of its Pod or host. Empty if it is blank. */
+      /** The name of the session's Pod or host. Empty if the session is revoked. */
       readonly identity: string;
-      /** Milliseconds. */
+      /** In milliseconds. */
       readonly ttl: number;
       /** Time since the server stored its last renewal, by the server's clock: milliseconds, accurate to a second. */
       readonly renewedAgo: number | undefined;
-      /** Attempts that their owner disowns. */
+      /** The ids of abandoned attempts. */
       readonly void: ReadonlySet<string>;
     };
 
@@ -64,7 +64,7 @@ export function sessionState(
   };
 }
 
-/** Whether an attempt of the session surely does not count any more. */
+/** Whether the attempt is certainly dead: its session is revoked, or lists it as abandoned. */
 export function isKnownDead(session: SessionState, attempt: string): boolean {
   if (session.state === 'blank') return true;
   return session.state === 'present' && session.void.has(attempt);

@@ -15,13 +15,13 @@ import type { LeaseApi } from '../kube/lease/lease-api.ts';
 import { Tenure, type Loss, type TenureTimes } from './tenure.ts';
 import type { Announcer } from '../kube/lease/announcer.ts';
 
-/** A session with this many void attempts takes no new ones, as every renewal lists them. */
+/** A session with this many abandoned attempts accepts no new attempts, because every renewal must list them. */
 const MOST_VOID = 256;
 
-/** How many renewals it may take until an annotation is stored. */
+/** Maximum number of renewals that `publish` waits for. */
 const MOST_PUBLISHING = 3;
 
-/** Those who wait for a renewal of a long session wait no longer for the next try. */
+/** Caps the retry interval of sessions with a long TTL, because callers may be waiting for the renewal. */
 const MOST_RETRY_MS = 5_000;
 
 /** A session is renewed every third of its ttl, and relied on for 80 % of it. */
@@ -31,7 +31,7 @@ export function sessionTimes(ttlSeconds: number): TenureTimes {
   return { ttl, margin: ttl * MARGIN, renewEvery: ttl / 3, retryEvery };
 }
 
-/** What the process does with an attempt; see the diagram of {@link Attempt}. */
+/** The lifecycle state of an attempt; see the diagram of {@link Attempt}. */
 type AttemptState = 'current' | 'leaving' | 'gone' | 'void';
 
 /**
@@ -44,16 +44,16 @@ type AttemptState = 'current' | 'leaving' | 'gone' | 'void';
  *
  * - current: the entry counts, or will count when it is written.
  * - leaving: the process no longer relies on the entry, and takes it out of the record.
- * - gone: the record does not name it, and no request can bring it back.
- * - void: the entry may be in the record or appear there. The session tells everybody to ignore it.
+ * - gone: the record does not contain it, and no request can bring it back.
+ * - void (abandoned): the entry may be in the record or appear there. The session lists it, so others ignore it.
  *
- * If the session is lost, its attempts stay as they are: others find the session dead. If it was deleted, they still leave,
- * as that takes others a ttl.
+ * If the session is lost, its attempts keep their state, because other processes detect the dead session. If it was deleted,
+ * the attempts still leave their records, because detecting that takes other processes a TTL.
  */
 export class Attempt {
   readonly session: Session;
   readonly id: string;
-  /** The metadata of its entry, in the form in which the record has it; see `formats/metadata`. */
+  /** The metadata of the attempt's entry, in its stored form; see `protocol/metadata.ts`. */
   readonly data: string | undefined;
   /** Set when a request that adds the entry had an unknown outcome: it may take effect at any later time. */
   doubtful = false;
@@ -76,13 +76,13 @@ export class Attempt {
     if (this.#state === 'current') this.#become('leaving', '');
   }
 
-  /** Call this when the record is known not to name the attempt. */
+  /** Call this when the record is known not to contain the attempt. */
   gone(): void {
     if (this.doubtful) this.disown('a request of unknown outcome may still take effect');
     else this.#become('gone', '');
   }
 
-  /** Declares the entry void, whatever a record says or will say, and tells so at once by a renewal of the session. */
+  /** Abandons the attempt, so that all processes ignore its entry. An immediate session renewal publishes this. */
   disown(why: string): void {
     this.#become('void', why);
   }
@@ -94,22 +94,25 @@ export class Attempt {
   }
 }
 
-/** The heartbeat of this process. No record names a session before its creation is confirmed. */
+/**
+ * The session Lease that proves that this process is alive. No record refers to a session before its creation is
+ * confirmed.
+ */
 export class Session {
   readonly name: string;
   readonly suffix: string;
   readonly uid: string;
   readonly ttl: number;
-  /** The owner as the guard knows it, if known. The entries in lock records repeat it. */
+  /** The owner's identity for the guard (admission policy), if known. Entries in lock records repeat it. */
   readonly principal: string | undefined;
   readonly #tenure: Tenure;
   readonly #observe: Observer;
   readonly #announcer: Announcer;
   readonly #lost = new AbortController();
   #allocated = 0;
-  /** Those that are current or leaving, by id. */
+  /** The attempts that are current or leaving, by id. */
   readonly #attempts = new Map<string, Attempt>();
-  /** The ids of void attempts, which each renewal tells. */
+  /** The ids of abandoned attempts, which each renewal lists. */
   readonly #void = new Set<string>();
   readonly #whenIdle: (() => void)[] = [];
   readonly #waits = new Map<number, () => Omit<Wait, 'number'> | undefined>();
@@ -172,17 +175,20 @@ export class Session {
     return this.#lost.signal;
   }
 
-  /** Why its locks are lost, once it is. */
+  /** The reason why the session's locks are lost. Read it only after the session is lost. */
   get loss(): string {
     return `its session was lost, as ${(this.#lost.signal.reason as Loss).detail}`;
   }
 
-  /** Whether it is lost because somebody deleted it. Others take it for dead only a ttl after they have seen that. */
+  /**
+   * Whether the session is lost because its Lease was deleted. Other processes treat it as dead only one TTL after they
+   * see that.
+   */
   get isDeleted(): boolean {
     return (this.#lost.signal.reason as Loss | undefined)?.reason === 'deleted';
   }
 
-  /** Whether it is lost because another process or a person revoked it. Others may take its locks at once. */
+  /** Whether the session is lost because it was revoked. Other processes may take its locks immediately. */
   get isRevoked(): boolean {
     return (this.#lost.signal.reason as Loss | undefined)?.reason === 'taken';
   }
@@ -199,12 +205,12 @@ export class Session {
     return this.#allocated;
   }
 
-  /** Whether it stands for nothing: no lock, no wait, no place in a group. */
+  /** Whether the session has no attempts: no hold, no wait and no group membership. */
   get idle(): boolean {
     return this.#attempts.size === 0;
   }
 
-  /** Whether every attempt is known to have left its record for good. */
+  /** Whether every attempt is known to be permanently removed from its record. */
   get settled(): boolean {
     return this.#attempts.size === 0 && this.#void.size === 0;
   }
@@ -228,7 +234,7 @@ export class Session {
     return this.#attempts.get(id)?.state === 'current';
   }
 
-  /** Disowns an attempt that is over and that a record names nevertheless: somebody has brought its entry back. */
+  /** Abandons a finished attempt whose entry has reappeared in a record, for example after an etcd restore. */
   disownIfOver(id: string): void {
     if (this.#isOver(id)) this.#disown(id, 'found in a record after it had been given up');
   }
@@ -237,7 +243,7 @@ export class Session {
     return this.#announcer.seen !== undefined;
   }
 
-  /** Tells the supervisor the record that names this attempt; undefined if the record is not watched any more. */
+  /** Sends the supervisor the record that contains this attempt; undefined if the record is no longer watched. */
   seen(id: string, record: Lease | undefined): void {
     this.#announcer.seen?.(id, record);
   }
@@ -263,7 +269,8 @@ export class Session {
   /** Adds an annotation to the session's Lease. Resolves when it is stored, or when the session is lost. */
   async publish(key: string, value: string): Promise<void> {
     this.#published.set(key, value);
-    // The renewal under way may have been built before. If somebody removes the annotation, more of them do not help.
+    // A renewal in flight may lack the annotation, so allow several. Limit them, in case another writer keeps removing
+    // it.
     for (let tries = 0; tries < MOST_PUBLISHING && this.valid; tries += 1) {
       if (this.lease.metadata.annotations?.[key] === value) return;
       const renewed = new Promise<void>((resolve) => this.#whenRenewed.push(resolve));
@@ -272,7 +279,7 @@ export class Session {
     }
   }
 
-  /** Finds out whether others have ended it. */
+  /** Renews immediately, to find out whether the session was revoked or deleted. */
   async look(): Promise<void> {
     await this.#tenure.renewNow();
   }
@@ -304,7 +311,7 @@ export class Session {
     };
   }
 
-  /** Called by each of its attempts when that has another state. */
+  /** Called by an attempt when its state has changed. */
   changed(attempt: Attempt, why: string): void {
     const { id, state } = attempt;
     if (state !== 'leaving') this.#attempts.delete(id);
@@ -328,7 +335,7 @@ export class Session {
     this.#observe({ type: 'void', session: this.name, attempt: id, why });
   }
 
-  /** Whether the session gave out this id, and has nothing to do with it any more. */
+  /** Whether this session issued the id, and the attempt is neither active nor already abandoned. */
   #isOver(id: string): boolean {
     if (this.#attempts.has(id) || this.#void.has(id)) return false;
     const [suffix, counter] = id.split('-');

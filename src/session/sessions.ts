@@ -19,29 +19,32 @@ import { Session, sessionTimes } from './session.ts';
 
 export interface SessionOptions {
   readonly identity: string;
-  /** Seconds. */
+  /** In seconds. */
   readonly ttl: number;
   readonly owner: OwnerReference | undefined;
   readonly principal?: Principal;
   readonly container?: string | undefined;
-  /** Nobody is told if undefined. */
+  /** Notifies a supervisor of sessions and attempts, if set. */
   readonly announcer?: Announcer | undefined;
-  /** The session ends when nobody has needed it for so many milliseconds, or for up to twice as long. */
+  /** The session ends after it has been idle for this many ms, or up to twice as long. */
   readonly restAfter?: number | undefined;
-  /** Renewals are so seldom that its end by others would be noticed too late: it is watched for that. */
+  /** Watch the session's own Lease. Needed if renewals are too rare to notice a revocation or deletion in time. */
   readonly isWatched?: boolean;
 }
 
 const LIMITS = { lane: 'heartbeats', deadline: 3_000 } as const;
-/** A session that cannot be removed is tried again after each ttl, this many times. Then it is left to the operator. */
+/** Maximum number of attempts to delete a session, one per TTL. After that, the operator cleans it up. */
 const MOST_BURIALS = 10;
 const MOST_TRIES = 5;
-/** Renewals cost more than a new session after some seconds. Those who lock now and then should not wait for one. */
+/**
+ * Renewals cost more than a new session within seconds, but a longer idle timeout saves occasional callers the wait for
+ * a new session.
+ */
 const REST_MS = 60_000;
 
 /**
- * The sessions of this process in one namespace. Usually there is one, which begins with the first lock and ends when
- * nobody has needed it for a while. Another one follows if the session is lost or has too many void attempts.
+ * The sessions of this process in one namespace. Usually there is one, which starts with the first lock and ends after
+ * an idle timeout. A new one replaces it if it is lost or has too many abandoned attempts.
  */
 export class Sessions {
   readonly #api: LeaseApi;
@@ -55,7 +58,10 @@ export class Sessions {
   readonly #ending = new Map<Session, Promise<void>>();
   readonly #impatient = new Set<(error: LeaseholdError) => void>();
   readonly #closing = new AbortController();
-  /** Ends the creation of a session some time after `#closing`: it would be left behind if it were stored unseen. */
+  /**
+   * Aborts a pending CREATE some time after `#closing`. Aborting immediately could leave behind a session that was
+   * stored but not confirmed.
+   */
   readonly #hurry = new AbortController();
   /** Aborts after `#closing`, once no work runs under the locks of an expired session. */
   readonly #drained = new AbortController();
@@ -84,7 +90,7 @@ export class Sessions {
     return this.#starting;
   }
 
-  /** The same, but fails at once if the API server cannot be reached. */
+  /** Like {@link current}, but fails immediately if the API server cannot be reached. */
   async currentNow(): Promise<Session> {
     const { promise: refused, reject } = Promise.withResolvers<never>();
     this.#impatient.add(reject);
@@ -95,19 +101,22 @@ export class Sessions {
     }
   }
 
-  /** Lets no session rest until the returned function is called: somebody will soon need it in time. */
+  /**
+   * Suspends the idle timeout until the returned function is called, for callers that will soon need a session without
+   * delay.
+   */
   keep(): () => void {
     this.#keepers += 1;
     return () => void (this.#keepers -= 1);
   }
 
-  /** From now on its sessions are watched, as if {@link SessionOptions.isWatched} had been true. */
+  /** Watches the sessions from now on, as if {@link SessionOptions.isWatched} had been true. */
   watch(): void {
     this.#isWatched = true;
     if (this.#current) this.#watch(this.#current);
   }
 
-  /** The session of this process that the entry names, until it has ended. */
+  /** The session of this process that the entry refers to; undefined if there is none or it has ended. */
   ownerOf(entry: Entry): Session | undefined {
     for (const session of this.#all) {
       if (session.name === entry.session && session.uid === entry.sessionUid) return session;
@@ -122,8 +131,8 @@ export class Sessions {
   }
 
   /**
-   * Disowns those entries of a record that are of attempts of this process that are over. A restore of etcd or a
-   * person may have brought them back, and they would block the lock for as long as this process lives.
+   * Abandons entries that belong to finished attempts of this process. An etcd restore or a manual edit may have
+   * brought them back, and they would block the lock for as long as this process lives.
    */
   disownStrays(entries: readonly Entry[]): void {
     for (const entry of entries) this.ownerOf(entry)?.disownIfOver(entry.id);
@@ -136,10 +145,10 @@ export class Sessions {
   }
 
   /**
-   * Ends all sessions. Deletes them, or blanks those with attempts that may still be in a record.
+   * Ends all sessions. Deletes them, or revokes those whose attempts may still be in a record.
    *
-   * @param workFinished - resolves when no work runs any more. Until then an expired session is left for the rest of its
-   * TTL, because ending it would grant its locks to others.
+   * @param workFinished - resolves when all work has stopped. Until then an expired session is kept for the rest of its
+   *   TTL, because ending it would grant its locks to others.
    */
   async close(workFinished: Promise<void> = Promise.resolve()): Promise<void> {
     this.#closing.abort();
@@ -167,7 +176,8 @@ export class Sessions {
       const confirmed = await this.#createOnce(lease);
       if (confirmed.kind === 'done') {
         if (isBlank(confirmed.body)) {
-          // The answer was lost, and somebody has revoked the session since. No record names it.
+          // The response was lost, and the session has been revoked since. No record refers to it, so delete it and
+          // start over.
           void this.#api.remove(confirmed.body);
           return this.#start();
         }
@@ -176,7 +186,7 @@ export class Sessions {
           this.#retire(session);
           throw closed();
         }
-        // It took so long to confirm that the session has expired.
+        // The session may have expired already if its confirmation was slow.
         if (session.valid) return session;
         this.#retire(session);
         return this.#start();
@@ -190,7 +200,7 @@ export class Sessions {
     }
   }
 
-  /** Nobody else uses this name, so the session can safely be created again after an unknown outcome. */
+  /** The name is unique to this process, so the CREATE can safely be repeated after an unknown outcome. */
   async #createOnce(lease: Lease): Promise<Outcome<Lease>> {
     const limits = { lane: 'heartbeats', signal: this.#hurry.signal } as const;
     const created = await this.#api.create(lease, limits);
@@ -219,7 +229,7 @@ export class Sessions {
     return session;
   }
 
-  /** Lets the session look at once when somebody has revoked or deleted it. */
+  /** Watches the session's Lease, so that a revocation or deletion is noticed immediately. */
   #watch(session: Session): void {
     if (this.#views.has(session)) return;
     const view = new LeaseView(this.#api, session.name, this.#parts);
@@ -231,19 +241,20 @@ export class Sessions {
     this.#views.set(session, view);
   }
 
-  /** Ends the session when nobody has needed it for a while. */
+  /** Ends the session after the idle timeout. */
   async #letRest(session: Session): Promise<void> {
     const { restAfter = REST_MS } = this.#options;
     let before: number;
     do {
       before = session.attempts;
       await pause(this.#parts.clock, restAfter, this.#closing.signal);
-      // No await may stand between these checks and the end: whoever gets a session makes an attempt at once.
+      // Do not await between these checks and retiring the session: a caller that gets the session starts an attempt
+      // immediately.
       if (isAborted(this.#closing.signal) || this.#current !== session) return;
     } while (!session.idle || session.attempts !== before || this.#keepers > 0);
     this.#current = undefined;
     this.#retire(session);
-    // As with a session, the client keeps the process running until it closes.
+    // Keep the process running until the client closes, as an active session would.
     this.#staying ??= pause(this.#parts.clock, Infinity, this.#closing.signal);
   }
 
@@ -272,23 +283,24 @@ export class Sessions {
     }
   }
 
-  /** Deletes the session. If it can only be blanked, it is deleted a ttl later. */
+  /** Deletes the session. If it can only be revoked now, it is deleted one TTL later. */
   async #remove(session: Session): Promise<void> {
-    // The answer to its last renewal may be long in coming. What is written next is safe without it.
+    // Limit the wait for a renewal in flight. The following writes are safe without its response.
     const late = new AbortController();
     const cancel = this.#parts.clock.schedule(LIMITS.deadline, () => late.abort());
     await unlessAborted(session.end(), late.signal);
     cancel();
     const left = await this.#removeOrBlank(session, session.lease);
     const deleted = left === undefined;
-    // Others have deleted it, and locks may still name it: then that takes everybody a ttl but a supervisor.
+    // If the session was deleted externally, locks may still refer to it. Keep it known to the supervisor, which can
+    // free them without waiting a TTL.
     const isNamed = session.isDeleted && !session.idle;
     if (!isNamed) this.#announceEnd(session, left);
     this.#parts.observe({ type: 'session-ended', session: session.name, deleted });
     if (left ?? isNamed) void this.#buryLater(session, left ?? session.lease);
   }
 
-  /** Deletes a session a ttl after it was blanked, when everybody has seen that. */
+  /** Deletes a session one TTL after its revocation, when all observers have seen the revocation. */
   async #buryLater(session: Session, lease: Lease): Promise<void> {
     const { signal } = this.#closing;
     let left: Lease | undefined = lease;
@@ -305,11 +317,11 @@ export class Sessions {
   }
 
   /**
-   * Deletes the session. While a request may bring an attempt back, blanks it instead.
+   * Deletes the session. Revokes it instead if a delayed request may still add one of its attempts to a record.
    *
-   * @param lease - as last known
-   * @param isOld - whether it has been blank for a ttl, so that nobody needs it
-   * @returns the Lease that is left: blank, or as last known if that failed
+   * @param lease - the last known state
+   * @param isOld - whether it has been revoked for a TTL, so that no observer needs it
+   * @returns the remaining Lease: revoked, or as last known if the write failed
    */
   async #removeOrBlank(session: Session, lease: Lease, isOld = false): Promise<Lease | undefined> {
     const { clock } = this.#parts;
@@ -318,7 +330,7 @@ export class Sessions {
     const trouble = Trouble.silent({ api, clock }, session.name);
     const pace: Pace = {
       met: (failure, action) => {
-        // An outage that cost the session is often not over yet: a client that closes does not wait for its end.
+        // The outage that caused the session's loss often continues. A closing client does not wait for it to end.
         if (hurry.aborted && action === 'read') throw errorOf(failure, `read ${session.name}`);
         return trouble.met(failure, action);
       },
@@ -331,7 +343,7 @@ export class Sessions {
     return compareAndSwap<Lease | undefined>(workshop, session.name, { lease }, (found) => {
       if (found?.metadata.uid !== session.uid) return { result: undefined };
       left = found;
-      // The server may answer reads and fail writes.
+      // Limit the tries: the API server may serve reads while all writes fail.
       tries += 1;
       if (tries > MOST_TRIES) return { result: found };
       if (session.settled || (isOld && isBlank(found))) {

@@ -5,18 +5,18 @@ import type { LeaseApi } from '../kube/lease/lease-api.ts';
 import { isConflict, isMissing, type Failure, type LeaseOutcome } from '../kube/outcome.ts';
 
 export interface TenureTimes {
-  /** How long the Lease may go without a renewal before others may revoke or take it: milliseconds. */
+  /** How long the Lease may go without a renewal before others may revoke or take it, in ms. */
   readonly ttl: number;
-  /** How long before the end of the ttl the owner stops relying on the Lease. */
+  /** How long before the end of the TTL the owner stops relying on the Lease. */
   readonly margin: number;
-  /** From one successful renewal to the next. */
+  /** The interval between successful renewals. */
   readonly renewEvery: number;
-  /** From a failed renewal to the next try. */
+  /** The delay before a failed renewal is retried. */
   readonly retryEvery: number;
 }
 
 const SHORTEST_DEADLINE_MS = 500;
-/** A dead connection is found out in this time, however long the ttl. */
+/** Caps the request timeout, so that a dead connection is detected in this time even with a long TTL. */
 const LONGEST_DEADLINE_MS = 20_000;
 
 export interface Loss {
@@ -27,7 +27,7 @@ export interface Loss {
 export interface TenureOwner {
   /** Whether the Lease as read from the server is still the owner's. */
   isMine(lease: Lease): boolean;
-  /** The next renewal of the Lease; `renewTime` must be the one given. */
+  /** Builds the next renewal of the Lease. It must use the given `renewTime`. */
   renewal(lease: Lease, renewTime: string): Lease;
   /** Called after each successful renewal, with the stored Lease. */
   onRenewed?(lease: Lease): void;
@@ -37,13 +37,13 @@ export interface TenureOwner {
 }
 
 /**
- * Keeps one Lease: renews it, and knows until when its owner may rely on it.
+ * Keeps one Lease alive: renews it, and tracks until when its owner may rely on it.
  *
  *     kept --renewal succeeds--> kept
- *     kept --validity runs out | blanked, taken, replaced or deleted--> lost
+ *     kept --validity runs out | revoked, taken, replaced or deleted--> lost
  *     kept --end()--> ended
  *
- * Validity counts from the moment before the last successful renewal was sent. A lost tenure is
+ * Validity counts from the moment before the last successful renewal was sent. A lost Lease is
  * never renewed again, even if the server would accept it.
  */
 export class Tenure {
@@ -58,13 +58,15 @@ export class Tenure {
   #cancelWarning: () => void = () => undefined;
   #cancelExpiry: () => void = () => undefined;
   #renewing: Promise<void> | undefined;
-  /** Counts calls of `renewNow` during a renewal. They need another one, built after the call. */
+  /**
+   * Counts calls of `renewNow` while a renewal is in flight. Such a call needs another renewal that is built after it.
+   */
   #requested = 0;
   readonly #abort = new AbortController();
-  /** When each renewal of unknown outcome was sent, by its `renewTime`. */
+  /** The send time of each renewal with an unknown outcome, by its `renewTime`. */
   readonly #doubtful = new Map<string, number>();
 
-  /** @param sentAt - when the write that it was confirmed for was sent */
+  /** @param sentAt - when the write that returned `lease` was sent */
   constructor(
     parts: { api: LeaseApi; clock: Clock; times: TenureTimes; owner: TenureOwner },
     lease: Lease,
@@ -87,7 +89,7 @@ export class Tenure {
     return this.#lease;
   }
 
-  /** When validity ends, on the clock's scale, unless renewed. */
+  /** When validity ends unless the Lease is renewed, by the monotonic clock. */
   get validUntil(): number {
     return this.#validUntil;
   }
@@ -98,10 +100,10 @@ export class Tenure {
     return this.#state === 'kept';
   }
 
-  /** Renews at once; resolves when the try is over, whatever its outcome. */
+  /** Renews immediately. Resolves when the renewal has finished, whether or not it succeeded. */
   async renewNow(): Promise<void> {
     if (this.#renewing) {
-      // The renewal under way may have been built before what the caller wants to be seen.
+      // The renewal in flight may have been built before the caller's change, so request another one.
       this.#requested += 1;
       await this.#renewing;
       return;
@@ -111,7 +113,10 @@ export class Tenure {
     await this.#renewing;
   }
 
-  /** Limits for the next request: half of the time that is left, as it may hang on a dead connection. */
+  /**
+   * Options for the next request. Its timeout is half of the remaining validity, because it may hang on a dead
+   * connection.
+   */
   limits(): { deadline: number; signal: AbortSignal; lane: 'heartbeats' } {
     const left = this.#validUntil - this.#clock.now();
     return {
@@ -132,7 +137,7 @@ export class Tenure {
     await this.#renewing;
   }
 
-  /** A call, not a property: the compiler takes what a property said before an await for lasting. */
+  /** A method, because TypeScript keeps a getter narrowed across `await`. */
   #isValid(): boolean {
     return this.valid;
   }
@@ -195,9 +200,9 @@ export class Tenure {
         this.#owner.renewal(this.#lease, renewTime),
         this.limits(),
       );
-      // Whoever has ended it meanwhile writes the Lease next.
+      // Keep the new version even if `end()` was called meanwhile: its caller writes the Lease next.
       if (outcome.kind === 'done') this.#lease = outcome.body;
-      // The answer may have come too late, whatever it says.
+      // Validity may have ended while waiting for the response. Even a successful renewal does not restore it.
       if (!this.#isValid()) return;
       if (outcome.kind === 'done') {
         this.#succeeded(outcome.body, sentAt);
@@ -209,7 +214,7 @@ export class Tenure {
     }
   }
 
-  /** Whether to try again at once. */
+  /** Handles a failed renewal, and returns whether to retry immediately. */
   async #afterFailure(outcome: Failure): Promise<boolean> {
     const isDoubtful = outcome.kind === 'unknown' && outcome.sent;
     if (!isDoubtful && !isConflict(outcome) && !isMissing(outcome)) {
@@ -230,18 +235,18 @@ export class Tenure {
     const lease = read.body;
     const storedAt = this.#doubtful.get(lease.spec?.renewTime ?? '');
     if (storedAt !== undefined && lease.spec?.renewTime !== this.#lease.spec?.renewTime) {
-      // This is our own renewal, whose answer was lost.
+      // The Lease contains our own renewal, whose response was lost.
       this.#succeeded(lease, storedAt);
       return false;
     }
     this.#lease = lease;
     if (isConflict(outcome)) return true;
-    // The server may answer reads and fail writes: without a pause this would loop.
+    // The API server may serve reads while all writes fail. Without a delay this would be a hot loop.
     this.#retryLater(outcome.retryAfter);
     return false;
   }
 
-  /** Why the Lease is not the owner's any more, if this read shows that. */
+  /** Returns the loss if this read shows that the Lease no longer belongs to the owner. */
   #lossIn(read: LeaseOutcome): Loss | undefined {
     if (isMissing(read)) return { reason: 'deleted', detail: 'the Lease was deleted' };
     if (read.kind !== 'done') return undefined;
@@ -271,13 +276,16 @@ export class Tenure {
   #retryLater(asked: number | undefined): void {
     if (this.#state !== 'kept') return;
     this.#cancelRenewal();
-    // The server may ask for a pause of half a minute, and the Lease would be lost.
+    // Cap Retry-After: the server may ask for 30 s, by which time the Lease would be lost.
     const left = this.#validUntil - this.#clock.now();
     const delay = Math.max(Math.min(asked ?? 0, left / 2), this.#times.retryEvery);
     this.#cancelRenewal = this.#clock.schedule(delay, () => void this.renewNow());
   }
 
-  /** A new value for each renewal. An unchanged Lease is not stored, and nobody would see the renewal. */
+  /**
+   * Returns a new value for each renewal. The API server does not store an unchanged Lease, so observers would miss the
+   * renewal.
+   */
   #nextRenewTime(): string {
     let wall = this.#clock.wall();
     for (;;) {

@@ -16,18 +16,18 @@ import { REVOKER, type LeaseApi } from '../kube/lease/lease-api.ts';
 import { LeaseView } from '../kube/lease/lease-view.ts';
 import { isMissing } from '../kube/outcome.ts';
 
-/** By turn, how much longer than its ttl a session may go without a renewal before it is revoked. */
+/** Extra delay per observer rank before an expired session is revoked, so that observers do not all write at once. */
 const STAGGER_MS = 150;
-/** After a revocation that failed; doubled each time. */
+/** Initial backoff after a failed revocation; doubled each time. */
 const FIRST_RETRY_MS = 100;
 const MOST_RETRY_MS = 5_000;
 
 /**
  * The session of another process, as this process sees it.
  *
- *     may be alive --found blank--> dead
- *     may be alive --no renewal seen for a ttl, then revoked by this process--> dead
- *     may be alive --missing for a ttl--> dead
+ *     may be alive --found revoked--> dead
+ *     may be alive --no renewal seen for a TTL, then revoked by this process--> dead
+ *     may be alive --missing for a TTL--> dead
  *
  * A dead session stays dead.
  */
@@ -39,7 +39,7 @@ export class WatchedSession {
   readonly #changed: () => void;
   readonly #revoked: (lease: Lease, keepFor: number) => void;
   readonly #view: LeaseView;
-  /** Of its {@link heartbeat}. */
+  /** The last observed {@link heartbeat} of the session, and when it was first seen. */
   readonly #sighting = new Sighting();
   #ttl = 0;
   #diedAt: number | undefined;
@@ -48,15 +48,15 @@ export class WatchedSession {
   #followers = 0;
   #cancelCheck: () => void = () => undefined;
   #checking = false;
-  /** The proofs under way, by the signals of their callers. */
+  /** The pending `proveDead` calls, by their abort signal. */
   readonly #proofs = new Map<AbortSignal | undefined, Promise<void>>();
   #retry = 0;
   #turn = 0;
   #lock = '';
 
   /**
-   * @param changed - called when the session has died, or disowned an attempt
-   * @param revoked - called when this process has revoked it: nobody needs the blank Lease after `keepFor` milliseconds
+   * @param changed - called when the session has died, or has abandoned an attempt
+   * @param revoked - called when this process has revoked it; the Lease can be deleted after `keepFor` ms
    */
   constructor(
     api: LeaseApi,
@@ -73,7 +73,7 @@ export class WatchedSession {
     this.#revoked = revoked;
     this.#view = new LeaseView(api, session, parts);
     this.#view.subscribe(() => {
-      // An event that cannot be read says nothing, least of all that there is no session.
+      // An unreadable event must not be mistaken for a missing session.
       const state = this.#view.state();
       if (state) this.#take(state.lease);
     });
@@ -84,14 +84,14 @@ export class WatchedSession {
     return this.#diedAt === undefined ? undefined : this.#parts.clock.now() - this.#diedAt;
   }
 
-  /** For how many milliseconds it was not renewed; undefined while nobody watches that, and after its death. */
+  /** Milliseconds since the last observed renewal; undefined if the session is not being watched, or is dead. */
   get silence(): number | undefined {
     const { since } = this.#sighting;
     if (since === undefined || !this.#view.synced || this.#isDead()) return undefined;
     return this.#parts.clock.now() - since;
   }
 
-  /** Which renewal was seen last; `missing` if there is no such session. Undefined if nothing was seen yet. */
+  /** The last observed heartbeat; `missing` if the session does not exist. Undefined before the first observation. */
   get lastSeen(): string | undefined {
     return this.#sighting.seen;
   }
@@ -104,12 +104,15 @@ export class WatchedSession {
     return this.#void.has(attempt);
   }
 
-  /** The lock for which it is observed, for the log. */
+  /** The lock for which the session is observed, for log messages. */
   set lock(name: string) {
     this.#lock = name;
   }
 
-  /** Watches the session, and revokes it if it is not renewed for a ttl. The observer with the lowest turn is first. */
+  /**
+   * Watches the session, and revokes it if it is not renewed for a TTL. The observer with the lowest `turn` revokes
+   * first.
+   */
   follow(entry: Entry, turn: number): () => void {
     this.#heed(entry);
     this.#turn = turn;
@@ -125,7 +128,7 @@ export class WatchedSession {
     };
   }
 
-  /** Stops the watch. What was seen stays: the next one to follow the session goes on from there. */
+  /** Stops the watch. Observations are kept, and the next call of `follow` continues from them. */
   stop(): void {
     this.#view.stopWatch();
     this.#view.forget();
@@ -133,9 +136,9 @@ export class WatchedSession {
   }
 
   /**
-   * Proves the session dead if that is possible within a ttl, and revokes it. For callers that try only once.
-   * Waits only if the last renewal was over two ttl ago by the API server's clock. Calls with the same signal
-   * share their requests.
+   * Proves the session dead if that is possible within a TTL, and revokes it. For callers that try only once. Waits
+   * only if the last renewal was over two TTLs ago by the API server's clock. Calls with the same signal share their
+   * requests.
    */
   async proveDead(entry: Entry, signal?: AbortSignal): Promise<void> {
     if (this.#isDead()) return;
@@ -162,7 +165,7 @@ export class WatchedSession {
     await this.#declareDead();
   }
 
-  /** Whether the session was renewed within its ttl, by the API server's clock. This is a hint and no proof. */
+  /** Whether the session was renewed within its TTL, by the API server's clock. This is a hint, not a proof. */
   async seemsAlive(entry: Entry, signal?: AbortSignal): Promise<boolean> {
     this.#heed(entry);
     const read = await this.#read(signal);
@@ -172,7 +175,7 @@ export class WatchedSession {
     return read.serverTime - renewedAt <= this.#ttl;
   }
 
-  /** A call, not a property: the compiler takes what a property said before an await for lasting. */
+  /** A method, because TypeScript keeps a getter narrowed across `await`. */
   #isDead(): boolean {
     return this.#diedAt !== undefined;
   }
@@ -182,15 +185,15 @@ export class WatchedSession {
     this.#longestDelay = Math.max(this.#longestDelay, lockDelayOf(entry));
   }
 
-  /** How much longer it must go without a renewal to be proven dead; undefined when it may be alive. */
+  /** How much longer the session must go without a renewal to be proven dead; undefined if it is probably alive. */
   #untilProven(lease: Lease | undefined, serverTime: number | undefined): number | undefined {
     const { clock } = this.#parts;
     const seenFor = clock.now() - (this.#sighting.since ?? clock.now());
-    // A missing session says nothing of when its owner last renewed it.
+    // A missing session has no renewal time, so a full TTL must pass from when it was first seen missing.
     if (this.#sighting.seen === 'missing' || seenFor >= this.#ttl) return this.#ttl - seenFor;
     const renewedAt = lease && renewedAtServer(lease);
     if (renewedAt === undefined || serverTime === undefined) return undefined;
-    // This says only whether the wait is worth it. It is no proof: API servers may have different clocks.
+    // This only decides whether waiting is worthwhile. It is not a proof, because the clocks of API servers may differ.
     if (serverTime - renewedAt <= 2 * this.#ttl) return undefined;
     return this.#ttl - seenFor;
   }
@@ -229,7 +232,7 @@ export class WatchedSession {
     this.#cancelCheck = this.#parts.clock.schedule(wait, () => void this.#check());
   }
 
-  /** No renewal was seen for a ttl: reads the session once more, then revokes it. */
+  /** Runs when no renewal was seen for a TTL: reads the session once more, then revokes it. */
   async #check(): Promise<void> {
     if (this.#checking || this.#isDead()) return;
     this.#checking = true;
@@ -241,7 +244,7 @@ export class WatchedSession {
         this.#retry = 0;
         return;
       }
-      // Only a read can prove it missing, as no compare-and-swap follows.
+      // Only a successful read can prove that the session is missing, because no compare-and-swap follows to verify it.
       if (read || this.#sighting.seen !== 'missing') await this.#declareDead();
       this.#retry = Math.min(MOST_RETRY_MS, Math.max(FIRST_RETRY_MS, this.#retry * 2));
     } finally {
@@ -250,7 +253,7 @@ export class WatchedSession {
     }
   }
 
-  /** Returns undefined if the API server does not say whether there is such a session. */
+  /** Reads the session. Returns undefined if the request fails, so that its existence is unknown. */
   async #read(
     signal?: AbortSignal,
   ): Promise<{ lease: Lease | undefined; serverTime: number | undefined } | undefined> {
@@ -266,7 +269,10 @@ export class WatchedSession {
     else await this.#revoke();
   }
 
-  /** Blanks the session by compare-and-swap on the version with the old heartbeat. */
+  /**
+   * Revokes the session by compare-and-swap on the version with the old heartbeat, so the write fails if the owner has
+   * renewed.
+   */
   async #revoke(): Promise<void> {
     const lease = this.#view.state()?.lease;
     const since = this.#sighting.since;
@@ -287,7 +293,7 @@ export class WatchedSession {
     const lock = this.#lock;
     const proof = 'unseen for a ttl';
     this.#parts.observe({ type: 'session-revoked', session: this.name, lock, unseenMs, proof });
-    // The blank Lease stays for those who look later: they count their lock-delay from then on.
+    // Keep the revoked Lease for later observers, which count the lock-delay from when they see it.
     this.#revoked(outcome.body, this.#ttl + this.#longestDelay);
     this.#take(outcome.body);
   }

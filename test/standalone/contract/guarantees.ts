@@ -7,7 +7,7 @@ const LOSSES = [
   'a stall',
   /** The network is down until the work is aborted. */
   'a network outage',
-  /** The same, and the process begins to shut down at that moment. */
+  /** A network outage, and the process starts to shut down when the work is aborted. */
   'a network outage and a shutdown',
   /** The garbage collector deletes the sessions of the process. */
   'a forced Pod deletion',

@@ -8,12 +8,12 @@ import type { Environment, Fault, Program, ProgramOptions } from './guarantees.t
 
 export const LOCK = 'invoices';
 export const SERVICE = 'orders';
-/** The margin is 3 s with the default TTL. */
+/** How long aborted work takes to stop: just under the margin, which is 3 s with the default TTL. */
 const STOP_MS = 2_800;
 /** How long a stall lasts beyond the validity of the hold. */
 const OVERSHOOT_MS = 50;
 
-/** What the work knows of its hold. */
+/** The view of a hold that is passed to the work. */
 export interface Protection {
   readonly fence: bigint | undefined;
   readonly signal: AbortSignal;
@@ -22,7 +22,7 @@ export interface Protection {
 
 export type Work = (protection: Protection) => Promise<void>;
 
-/** One way to work under the lock. */
+/** One API through which a program can run work under the lock. */
 export type EntryPoint = (
   leasehold: Leasehold,
   /** The clock of a program that runs beside the process, and is not paused with it. */

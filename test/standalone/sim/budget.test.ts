@@ -5,7 +5,7 @@ import { World } from './world/world.ts';
 const TTL_MS = 15_000;
 const RENEWALS_PER_TTL = 3;
 
-/** What the process has sent since `from`, counted by verb. */
+/** Counts the requests of the process since index `from`, by verb. */
 function sent(world: World, from: number, process: VirtualProcess): Record<string, number> {
   const counts: Record<string, number> = {};
   for (const request of world.requests.slice(from)) {
@@ -15,30 +15,30 @@ function sent(world: World, from: number, process: VirtualProcess): Record<strin
   return counts;
 }
 
-/** What single steps cost is in `test/cluster/api/requests.test.ts`. */
-it('who holds and who waits for long send renewals, and a look now and then', async () => {
+/** `test/cluster/api/requests.test.ts` covers the requests of single operations. */
+it('long-running holders and waiters send only renewals and occasional polls', async () => {
   const world = new World();
   const [a, b] = [world.process('a'), world.process('b')];
   await world.time.settled(a.acquire('x'));
   void b.acquire('x');
-  // The challenge of a holder that has held for two ttl is over as well.
+  // Skip past the waiter's challenge, which is sent after two TTLs.
   await world.time.advance(5 * TTL_MS);
   const from = world.requests.length;
   await world.time.advance(20 * TTL_MS);
   const renewals = 20 * RENEWALS_PER_TTL;
   const { replace = 0, ...others } = sent(world, from, a);
   expect(replace).toBeGreaterThanOrEqual(renewals - 2);
-  // A renewal that meets a challenge is repeated.
+  // A renewal that conflicts with a challenge is retried.
   expect(replace).toBeLessThanOrEqual(renewals + 10);
   expect(Object.values(others).reduce((sum, count) => sum + count, 0)).toBeLessThanOrEqual(20);
   const waiter = sent(world, from, b);
   expect(waiter.replace).toBeLessThanOrEqual(renewals + 2);
-  // Once in 12 s, as the next in the queue.
+  // The first waiter in the queue polls every 12 s.
   expect(waiter.get).toBeLessThanOrEqual((20 * TTL_MS) / 12_000 + 2);
   expect(waiter.create ?? 0).toBe(0);
 });
 
-it('who asks again and again without a pause is noticed', async () => {
+it('the simulator detects a process that sends requests in a hot loop', async () => {
   const world = new World();
   const { api } = world.process('a');
   const ask = (): Promise<void> => api.get('x').then(ask);

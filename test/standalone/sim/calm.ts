@@ -2,12 +2,12 @@ import type { World } from './world/world.ts';
 
 const LOOK_EVERY_MS = 200;
 
-/** Looks, again and again while nothing fails, whether what must hold then does. */
+/** Periodically checks the invariants that must hold while no faults are injected. */
 export class Calm {
-  /** Since when nothing fails; undefined while it does. */
+  /** When the fault-free period started; undefined while faults are injected. */
   since: number | undefined;
 
-  /** @param look - called with the moment from which on it counts: what was sent before that has landed */
+  /** @param check - called with the time from which the invariants apply, when all delayed requests have arrived */
   constructor(world: World, look: (now: number, since: number) => void) {
     const again = (): void => {
       const { since } = this;

@@ -5,7 +5,7 @@ import { simulate, traceTimers, type Failure, type Run } from './simulate.ts';
 export interface CampaignOptions {
   readonly first: number;
   readonly seeds: number;
-  /** Ends as soon as so many are done. */
+  /** The campaign stops after this many operations. */
   readonly operations: number;
   readonly minutes: number;
   readonly scenario: string | undefined;
@@ -18,13 +18,13 @@ export interface Outcome {
   readonly seconds: number;
 }
 
-/** What a worker is asked: one seed. */
+/** A task for a worker thread: one seed. */
 export interface Job {
   readonly seed: number;
   readonly scenario: string | undefined;
 }
 
-/** Runs one seed after the other, until enough is done or something was found to be wrong. */
+/** Runs consecutive seeds until a limit is reached or a seed fails. */
 export async function campaign(options: CampaignOptions): Promise<Outcome> {
   const { first, seeds, operations, minutes, scenario, workers } = options;
   const startedAt = performance.now();
@@ -40,12 +40,12 @@ export async function campaign(options: CampaignOptions): Promise<Outcome> {
   };
   const took = (run: Run): void => {
     tally = sum(tally, run.tally);
-    // Of several that fail at the same time, the first seed: the same each time.
+    // If several seeds fail concurrently, report the lowest, so that the result is deterministic.
     if (run.failure && run.failure.seed < (failure?.seed ?? Infinity)) ({ failure } = run);
   };
   const { stackTraceLimit } = Error;
   if (seeds === 1) traceTimers();
-  // An answer that does not come is an Error, and millions of stacks that nobody reads are slow.
+  // Each simulated timeout creates an Error, and capturing millions of stack traces is slow.
   else Error.stackTraceLimit = 0;
   if (workers === 1) {
     for (let job = take(); job; job = take()) took(await simulate(job.seed, job.scenario));
@@ -56,7 +56,7 @@ export async function campaign(options: CampaignOptions): Promise<Outcome> {
   return { tally, failure, seconds: (performance.now() - startedAt) / 1_000 };
 }
 
-/** One thread, until there is nothing left to do. */
+/** Runs seeds in one worker thread until none are left. */
 async function work(take: () => Job | undefined, took: (run: Run) => void): Promise<void> {
   const worker = new Worker(new URL('./worker.ts', import.meta.url));
   try {

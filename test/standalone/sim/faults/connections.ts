@@ -1,8 +1,8 @@
 import type { Mishap } from './mishap.ts';
 
-/** What becomes of connections between processes. */
+/** Faults of the connections between processes. */
 export const CONNECTIONS = {
-  /** What was on its way is lost, and one side may learn of it late. */
+  /** Data in flight is lost, and one side may notice the break late. */
   'connection broken': {
     weight: 1.5,
     befall: ({ world, victim, dice }) => {
@@ -11,7 +11,7 @@ export const CONNECTIONS = {
       return connection && victim.name;
     },
   },
-  /** What was sent arrives all at once, later. */
+  /** Data is held back, and then arrives all at once. */
   'connection stuck': {
     weight: 1.5,
     befall: ({ world, victim, dice, duration }) => {
@@ -20,7 +20,7 @@ export const CONNECTIONS = {
       return connection && victim.name;
     },
   },
-  /** It reaches API servers, and no other process. */
+  /** The process can reach the API servers, but no other process. */
   'cut off from processes': {
     weight: 1.5,
     befall: ({ world, victim, duration, later }) => {

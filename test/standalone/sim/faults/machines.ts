@@ -1,6 +1,6 @@
 import type { Mishap } from './mishap.ts';
 
-/** What becomes of processes and their machines. */
+/** Faults of processes and their machines. */
 export const MACHINES = {
   pause: {
     weight: 2,
@@ -10,7 +10,7 @@ export const MACHINES = {
       return victim.name;
     },
   },
-  /** Its event loop is busy with something else: timers are late, and so is all that arrives. */
+  /** The event loop is blocked: timers and incoming data are delayed. */
   stall: {
     weight: 1,
     befall: ({ victim, duration }) => {
@@ -26,7 +26,7 @@ export const MACHINES = {
       return victim.name;
     },
   },
-  /** Slow for a while, all of it, and then gone: what it relied on last has just been answered. */
+  /** All requests are slow for a while, and then the network is cut, so the last renewal was confirmed late. */
   'slow, then cut': {
     weight: 1,
     befall: ({ victim, duration, dice, later }) => {

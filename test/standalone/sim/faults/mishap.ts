@@ -2,21 +2,23 @@ import type { Dice } from '../world/dice.ts';
 import type { VirtualProcess } from '../world/process.ts';
 import type { World } from '../world/world.ts';
 
-/** Where something goes wrong. */
+/** The context in which a fault is injected. */
 export interface Scene {
   readonly world: World;
   readonly dice: Dice;
-  /** Somebody who lives. */
+  /** A running process, chosen at random. */
   readonly victim: VirtualProcess;
-  /** For so many milliseconds. */
+  /** How long the fault lasts, in ms. */
   readonly duration: number;
-  /** The victim has crashed. */
+  /** Must be called if the fault crashes the victim. */
   readonly crashed: (victim: VirtualProcess) => void;
-  /** Undoes what outlasts the trouble; also called when that ends. */
+  /** Schedules the undoing of a fault. It runs after `delay`, or earlier if fault injection ends. */
   readonly later: (delay: number, undo: () => void) => void;
 }
 
-/** Something that goes wrong now and then. Returns whom it befell, and undefined if nobody. */
+/**
+ * A kind of randomly injected fault. `inject` returns the name of the affected target, or undefined if there was none.
+ */
 export interface Mishap {
   readonly weight: number;
   readonly befall: (scene: Scene) => string | undefined;

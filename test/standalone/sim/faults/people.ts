@@ -7,7 +7,7 @@ import type { Mishap, Scene } from './mishap.ts';
 
 type Role = 'session' | 'lock' | 'election';
 
-/** What people, and controllers of others, do to Leases. */
+/** Changes that users and third-party controllers make to Leases. */
 export const PEOPLE = {
   'label edited': {
     weight: 1,
@@ -20,7 +20,7 @@ export const PEOPLE = {
       return name;
     },
   },
-  /** Somebody edits in a loop: whoever writes by compare-and-swap meets conflicts. */
+  /** A Lease is edited in a loop, so compare-and-swap writes get conflicts. */
   'conflict storm (409)': {
     weight: 0.5,
     befall: ({ world, dice, duration, later }) => {
@@ -39,7 +39,7 @@ export const PEOPLE = {
       return name;
     },
   },
-  /** The garbage collector follows: the Pod's sessions are deleted, and its process lives. */
+  /** The garbage collector deletes the Pod's sessions while its process is still running. */
   'pod force-deleted': {
     weight: 0.4,
     befall: ({ world, victim }) => {
@@ -56,7 +56,7 @@ export const PEOPLE = {
       return name;
     },
   },
-  /** About an attempt of anybody, which holds or has held. */
+  /** Challenges the session with the attempt id of a random holder, which may belong to another session. */
   challenge: {
     weight: 1.2,
     befall: (scene) => {
@@ -72,7 +72,7 @@ export const PEOPLE = {
       return name;
     },
   },
-  /** For the term that is, or one that was. */
+  /** Requests a resignation for the current term or for a past one. */
   'asked to resign': {
     weight: 1,
     befall: (scene) => {
@@ -93,7 +93,7 @@ export const PEOPLE = {
   },
 } satisfies Record<string, Mishap>;
 
-/** What people do who do not know what they do: somebody may hold beside another for a moment. */
+/** Unsafe manual actions, after which a lock may briefly have two holders. */
 export const CLUMSY = {
   'lock deleted': {
     weight: 0.4,

@@ -4,11 +4,11 @@ import type { Fault, SentRequest, Verb } from '../world/network.ts';
 interface Kind {
   readonly weight: number;
   readonly make: (dice: Dice) => Fault;
-  /** Makes no sense for the opening of a watch. */
+  /** The fault does not apply to watch requests. */
   readonly notOnWatches?: boolean;
 }
 
-/** What can go wrong with one request, whatever happens to the others. */
+/** Faults that affect a single request, independently of the others. */
 export const REQUEST_FAULTS = {
   unsent: { weight: 1, make: () => ({ kind: 'unsent' }) },
   busy: {
@@ -47,7 +47,10 @@ export const REQUEST_FAULTS = {
 
 export type RequestFault = keyof typeof REQUEST_FAULTS;
 
-/** Writes decide, so they are hit most; heartbeats are most of them. */
+/**
+ * Relative fault rates by verb. Writes change state, so they fail most often; `replace` is lower because renewals are
+ * so frequent.
+ */
 const RATE: Record<Verb, number> = {
   get: 0.7,
   list: 0.7,
@@ -58,7 +61,7 @@ const RATE: Record<Verb, number> = {
   watch: 0.5,
 };
 
-/** Decides what goes wrong with a request: of the given kinds, at this rate. */
+/** Returns a function that picks a fault of the given kinds for a request, at the given rate. */
 export function requestFault(
   kinds: readonly RequestFault[],
   rate: number,

@@ -2,7 +2,7 @@ import { READS, type Verb } from '../world/network.ts';
 import type { ApiServer } from '../world/control-plane.ts';
 import type { Mishap, Scene } from './mishap.ts';
 
-/** What becomes of API servers, etcd, and the watches that they serve. */
+/** Faults of API servers, etcd and watches. */
 export const SERVERS = {
   'watch cut': {
     weight: 1,
@@ -38,7 +38,7 @@ export const SERVERS = {
       return watch && victim.name;
     },
   },
-  /** Its watch cache is behind: of two objects, the later change may be told first. */
+  /** The watch cache lags, so changes of two different objects may be delivered out of order. */
   'watch cache behind': {
     weight: 0.5,
     befall: ({ world, dice, duration, later }) => {
@@ -64,7 +64,7 @@ export const SERVERS = {
       return 'an API server';
     },
   },
-  /** Its clients go to the other one. */
+  /** One API server restarts, and its clients switch to the other one. */
   'API server failed over': {
     weight: 0.4,
     befall: (scene) => {
@@ -103,7 +103,7 @@ export const SERVERS = {
   },
 } satisfies Record<string, Mishap>;
 
-/** One half of what a server does fails, for as long as that lasts: who tried again at once would do so in a loop. */
+/** Either all reads or all writes fail for a while. A client that retries without backoff would run in a hot loop. */
 export const HALVES = {
   /** The disk of etcd is full. */
   'only reads served': {
@@ -124,10 +124,10 @@ function failAll({ world, duration, later }: Scene, fails: (verb: Verb) => boole
   return 'everybody';
 }
 
-/** The longest that a server refuses ordinary users after its start; the end of the trouble ends that as well. */
+/** Maximum time for which a restarted API server responds with 403. It also stops when fault injection ends. */
 const MOST_FORBIDDEN_MS = 60_000;
 
-/** It is back after a while, and answers 403 at first. */
+/** Stops an API server and starts it again later. It responds with 403 at first. */
 function restart({ world, dice, duration, later }: Scene, server: ApiServer): void {
   server.stop();
   const forbidden = dice.mostlyShort(MOST_FORBIDDEN_MS);
@@ -140,7 +140,7 @@ function restart({ world, dice, duration, later }: Scene, server: ApiServer): vo
 
 const RESTORE_AT_MOST_EVERY_MS = 20_000;
 
-/** What invalidates all that was ever promised. */
+/** An etcd restore, which temporarily breaks the safety guarantees. */
 export const ETCD = {
   'etcd restored': {
     weight: 0.6,

@@ -6,17 +6,17 @@ import { REQUEST_FAULTS, requestFault, type RequestFault } from './request-fault
 
 export interface TroubleOptions {
   readonly mishaps: Readonly<Record<string, Mishap>>;
-  /** What may befall requests; everything if undefined. */
+  /** The kinds of request faults to inject; all by default. */
   readonly requests?: readonly RequestFault[];
-  /** The most that a pause, a cut and the like may last: milliseconds; 15 s if undefined. */
+  /** Maximum duration of a pause, network cut or similar fault, in ms; 15 s by default. */
   readonly longest?: number;
-  /** Somebody has crashed. */
+  /** Called when a fault has crashed a process. */
   readonly crashed: (victim: VirtualProcess) => void;
 }
 
 const ALL_REQUEST_FAULTS = Object.keys(REQUEST_FAULTS) as RequestFault[];
 
-/** Everything goes wrong, at random, for so many milliseconds of a scenario, or until something in it is over. */
+/** Injects random faults for `during` ms, or until the function `during` has finished. */
 export async function troubled(
   world: World,
   dice: Dice,
@@ -30,8 +30,8 @@ export async function troubled(
 }
 
 /**
- * What goes wrong until {@link Trouble.end}. Each seed leaves out some kinds and has more of others: what is rare among all
- * kinds together is frequent in some seed.
+ * Injects faults until {@link FaultInjector.end}. Each seed omits some kinds and favors others, so that every kind is
+ * frequent in some seed.
  */
 class Trouble {
   readonly #world: World;
@@ -59,7 +59,7 @@ class Trouble {
     this.#next();
   }
 
-  /** From now on everything works; what is still in flight may land late. */
+  /** Stops injecting faults and undoes the active ones. Requests in flight may still arrive late. */
   end(): void {
     this.#active = false;
     for (const undo of this.#undone) undo();
@@ -71,7 +71,7 @@ class Trouble {
     return this.#options.longest ?? 15_000;
   }
 
-  /** At any await of theirs, processes may stand still. */
+  /** Makes processes stall at any `await` with this probability. */
   #hesitate(probability: number): void {
     const dice = this.#dice;
     const hesitation = (): number => {
