@@ -33,7 +33,7 @@ it.each([...PLAYS.map(({ name }): [string, number] => [name, SEEDS]), ...Object.
 async function run(seed: number, scenario: string): Promise<string> {
   const hash = createHash('sha256');
   const { failure } = await simulate(seed, scenario, (world) => {
-    // Identities of candidates end with bytes of the operating system.
+    // Strip the suffix of candidate identities, which is random and not seeded.
     for (const line of timelineOf(world)) hash.update(line.replaceAll(/_[0-9a-f]{8}\b/g, ''));
   });
   expect(failure && renderFailure(failure, 200)).toBeUndefined();

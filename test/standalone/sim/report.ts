@@ -5,12 +5,12 @@ import { ETCD, HALVES, SERVERS } from './faults/servers.ts';
 import type { Tally } from './scenario.ts';
 import type { Failure } from './simulate.ts';
 
-/** All that can go wrong now and then: what has not is reported as well. */
+/** All kinds of faults, so that those that never occurred are reported with a count of 0. */
 const MISHAPS = [MACHINES, CONNECTIONS, SERVERS, HALVES, ETCD, PEOPLE, CLUMSY].flatMap((kinds) =>
   Object.keys(kinds),
 );
 
-/** The figures of a run. */
+/** Formats the statistics of a run. */
 export function render(tally: Tally, seconds: number): string {
   const hours = tally.simulated / 3_600_000;
   const lines = [
@@ -29,7 +29,7 @@ export function render(tally: Tally, seconds: number): string {
   return lines.map(([label = '', value = '']) => `${label.padEnd(32)} ${value}`).join('\n');
 }
 
-/** What was wrong, how it came to that, and how to see it again. */
+/** Formats a failure: the timeline that led to it, the violation, and the command to replay it. */
 export function renderFailure(failure: Failure, most: number): string {
   const { seed, scenario, invariant, message, timeline } = failure;
   const left = timeline.length - most;

@@ -1,24 +1,26 @@
 import type { World, WorldOptions } from './world/world.ts';
 
-/** What one run of a scenario went through; figures of several runs are added up. */
+/** The statistics of one run of a scenario, or the sum of several runs. */
 export interface Tally {
   readonly seeds: number;
-  /** Acquisitions, tries and campaigns, whatever became of them. */
+  /** Number of acquisitions, tries and campaigns, successful or not. */
   readonly operations: number;
   /** Milliseconds of virtual time. */
   readonly simulated: number;
-  /** By kind. */
+  /** Number of injected faults by kind. */
   readonly faults: Readonly<Record<string, number>>;
-  /** To what locks protect; those are refused that come after a later holder's. */
+  /** Writes to protected resources. A write is rejected if it arrives after one from a later holder. */
   readonly writes: { readonly accepted: number; readonly refused: number };
 }
 
-/** Processes that do something in a world where everything fails, until one of them proves it wrong. */
+/** A workload that simulated processes run under injected faults, while the invariants are checked. */
 export interface Scenario {
   readonly name: string;
-  /** What is special about the API servers of a seed; as in any other scenario if undefined. */
+  /** Overrides the default API server options for a seed. */
   readonly servers?: (seed: number) => WorldOptions;
-  /** Fills the world with life, and returns when all that must hold has held. Who lives then closes. */
+  /**
+   * Runs the workload, and throws if an invariant is violated. Processes that are still alive are closed afterwards.
+   */
   run(world: World, seed: number): Promise<void>;
 }
 

@@ -8,11 +8,11 @@ import { close } from './scenarios/ending.ts';
 import { scenarioOf } from './scenarios/index.ts';
 import { timelineOf } from './timeline.ts';
 
-/** A run that has shown something wrong. */
+/** A run that violated an invariant or threw an error. */
 export interface Failure {
   readonly seed: number;
   readonly scenario: string;
-  /** What does not hold; undefined when something was thrown that nobody expected. */
+  /** The violated invariant; undefined if an unexpected error was thrown. */
   readonly invariant: Invariant | undefined;
   readonly message: string;
   /** What happened, in order. */
@@ -25,9 +25,9 @@ export interface Run {
 }
 
 /**
- * Runs one seed. The same seed does the same, to the last step, on the same commit.
+ * Runs one seed. On the same commit, the same seed replays exactly.
  *
- * @param look - at the world, when all is over
+ * @param inspect - called with the world after the run
  */
 export async function simulate(
   seed: number,
@@ -69,7 +69,7 @@ export async function simulate(
   return { tally, failure };
 }
 
-/** How the API servers of this world deal with watches: most as the latest do. */
+/** Chooses the watch features of the API servers. Most seeds behave like the latest Kubernetes version. */
 function serversOf(seed: number): WorldOptions {
   return {
     watchList: seed % 5 !== 0,
@@ -85,7 +85,7 @@ export function traceTimers(): void {
 
 function invariantOf(error: unknown): Invariant | undefined {
   if (error instanceof Violation) return error.invariant;
-  // Everybody may do everything that the protocol asks for.
+  // All processes have the permissions that they need, so `FORBIDDEN` means that one gave up on a temporary 403.
   if (isLeaseholdError(error, 'FORBIDDEN')) return 'gave-up';
   return error instanceof NotInTime ? 'stuck' : undefined;
 }

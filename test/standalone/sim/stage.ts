@@ -9,34 +9,34 @@ import { standForElection } from './life/candidate.ts';
 import { lockHabits, workOnLocks } from './life/lock-worker.ts';
 import { goHome, within } from './scenarios/ending.ts';
 
-/** Who takes part, and what goes wrong. */
+/** The configuration of a scenario: its workload and its faults. */
 export interface Play extends Omit<TroubleOptions, 'crashed'>, Omit<ArrivalOptions, 'ttls'> {
   readonly locks: readonly string[];
   readonly elections: readonly string[];
   /** How many processes there are at any time. */
   readonly processes: number;
-  /** How often a lock is only read. */
+  /** The probability that a lock is acquired in shared mode. */
   readonly reads?: number;
   /** How many permits there are, if the locks are semaphores. */
   readonly permits?: number;
-  /** How often those who take a lock say for how long they hold it at most. */
+  /** The probability that a hold is limited by `atMost`. */
   readonly limits?: number;
-  /** Milliseconds of trouble, and of work without any, in each of the rounds. */
+  /** For each round: its duration with faults, and then without, in ms. */
   readonly rounds: readonly { readonly trouble: number; readonly calm: number }[];
-  /** The longest that a lock may be held by nobody, when nothing fails and somebody waits. */
+  /** How long a lock with a waiter may have no holder while no faults are injected, in ms. */
   readonly mostIdle: number;
 }
 
-/** Seconds; in one world there are all of them. */
+/** The session TTLs in seconds; each run mixes all of them. */
 const TTLS = [3, 5, 8];
-/** Nothing fails any more: all who wait are served within this time. */
+/** After the faults stop, all waiters must be served within this time. */
 const PEACE_MS = 240_000;
-/** What was under way when everybody closed has ended, or was given up. */
+/** Time for requests that were in flight at shutdown to finish or time out. */
 const AFTERMATH_MS = 60_000;
-/** Nothing fails: whose lock was taken by hand knows it, after 3 of the longest ttl and by any clock. */
+/** Without faults, a holder must notice a stolen lock within three of the longest TTLs, plus clock drift. */
 const MOST_UNAWARE_MS = 3 * 8_000 + 3_000;
 
-/** Processes that work while everything fails, then while nothing does, and go home in the end. */
+/** Runs a scenario: processes work in rounds with and without faults, and finally shut down. */
 export class Stage {
   readonly #world: World;
   readonly #dice: Dice;
@@ -59,7 +59,7 @@ export class Stage {
       if (this.#dice.chance(0.3)) server.skew = this.#dice.between(-300_000, 300_000);
     }
     for (let index = 0; index < this.#play.processes; index += 1) this.#enter();
-    // Whoever waits is served, and whoever was robbed knows it.
+    // Without faults, every waiter must be served, and every holder of a stolen lock must notice.
     const calm = new Calm(world, (now, since) => {
       world.progress.look(now, since, this.#play.mostIdle);
       world.invariants.look(now, since, MOST_UNAWARE_MS);
@@ -82,7 +82,7 @@ export class Stage {
     await this.#last();
   }
 
-  /** A process begins to live. */
+  /** Starts a process and its workers. */
   #enter(): void {
     const dice = this.#dice;
     const { locks, elections } = this.#play;
@@ -113,18 +113,18 @@ export class Stage {
     const { store, registry } = this.#world;
     for (const lease of store.names().filter((left) => left.startsWith(`${name}-`))) {
       const { metadata, spec } = store.peek(lease) ?? {};
-      // Blank where a request may still bring an entry back.
+      // A revoked session may stay, because a delayed request may still add one of its entries.
       if (spec?.holderIdentity === '') continue;
-      // Made by a request that was given up: its process could not know.
+      // The session was created by a request that timed out, so its process could not know of it.
       const began = registry.beganAt(metadata?.uid ?? '');
       if (began === undefined) continue;
-      // Deleted long ago, and brought back with etcd.
+      // The session was deleted, and an etcd restore brought it back.
       if (began < this.#world.restoredAt) continue;
       throw new Violation('left-behind', `the session ${lease}`);
     }
   }
 
-  /** What the dead have left is recovered by whoever comes next, and then nothing is left. */
+  /** Checks that a new process can acquire the locks that crashed processes left, and that no lock record remains. */
   async #last(): Promise<void> {
     const world = this.#world;
     const last = world.process('last', { ttl: 3 });

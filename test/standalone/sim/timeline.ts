@@ -2,7 +2,7 @@ import { wallOf } from '../../../src/testing/virtual/host.ts';
 import type { SentRequest } from './world/network.ts';
 import type { World } from './world/world.ts';
 
-/** What happened in a world, one line each: requests as they were sent, and what processes told. */
+/** Returns the history of a run in time order, with one line per request, event and fault. */
 export function timelineOf(world: World): string[] {
   const begin = wallOf(world.time) - world.time.now;
   const told = world.processes.flatMap(({ name, events }) =>

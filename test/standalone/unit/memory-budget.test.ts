@@ -6,7 +6,7 @@ import { readPage } from '../../../harness/docs/tables.ts';
 const MIB = 2 ** 20;
 
 describe('the memory limit of a lock server', () => {
-  it('is that of the flag, or else that of the container', () => {
+  it('comes from the flag, or else from the container', () => {
     expect(memoryLimitOf('1.5Gi', 512 * MIB)).toBe(1_536 * MIB);
     expect(memoryLimitOf('500M', 0)).toBe(5e8);
     expect(memoryLimitOf(undefined, 512 * MIB)).toBe(512 * MIB);
@@ -17,18 +17,18 @@ describe('the memory limit of a lock server', () => {
     expect(() => memoryLimitOf(flag)).toThrow(/^--memory-limit must be an amount such as 512Mi/);
   });
 
-  it.for([160, 256, 512, 800, 1_024, 4_096])('of %d MiB is enough for all sockets', (mebibytes) => {
+  it.for([160, 256, 512, 800, 1_024, 4_096])('of %d MiB covers the maximum number of sockets', (mebibytes) => {
     const { maxSockets } = new MemoryBudget(mebibytes * MIB);
-    // A server with 10,000 clients was measured at 800 MiB, of which an idle one needs 100.
+    // A server with 10,000 clients was measured at 800 MiB, and an idle one at 100 MiB.
     expect(100 + (maxSockets * 700) / 10_000).toBeLessThan(mebibytes);
   });
 
-  it('allows some connections however low it is, and 10,000 however high', () => {
+  it('allows over 100 connections when very low, and at most 10,000 when unlimited', () => {
     expect(new MemoryBudget(64 * MIB).maxConnections).toBeGreaterThan(100);
     expect(new MemoryBudget().maxConnections).toBe(10_000);
   });
 
-  it('of the chart allows the number of clients that the docs name', () => {
+  it('in the Helm chart allows the number of clients that the docs state', () => {
     const values = readPage('charts/leasehold/files/lock-server.yaml');
     const [, limit] = /limits:\s+memory: (\S+)/.exec(values) ?? [];
     const clients = new MemoryBudget(memoryLimitOf(limit ?? '')).maxConnections;

@@ -7,17 +7,17 @@ import type { WatchStream } from '../../../src/kube/informer/watch-stream.ts';
 import { createServingCertificate, type KeyPair } from '../../../harness/cluster/certificates.ts';
 import { listening } from './local-server.ts';
 
-/** What each watch tells at first. */
+/** The first event of every watch. */
 export const FIRST_EVENT = '{"type":"BOOKMARK","object":{}}\n';
 
 export interface NamedServer {
   readonly port: number;
   readonly sockets: ReadonlySet<Socket>;
-  /** The names by which clients greeted it. */
+  /** The TLS server names (SNI) that clients have sent. */
   readonly greeted: unknown[];
   /** The paths of all requests. */
   readonly paths: string[];
-  /** The open answers to watches. */
+  /** The open responses of watch requests. */
   readonly watches: { write(text: string): unknown }[];
   /** Closes the connection of the next request. */
   breakNext(): void;
@@ -30,10 +30,10 @@ interface Answer {
 }
 
 /**
- * A server with a certificate for this name alone, until the test is over. It answers with the status in the query, if
- * there is one.
+ * Starts a TLS server whose certificate is valid only for this name, until the test ends. It responds with the status
+ * code in the query string, if there is one.
  *
- * @param streams - the most on a connection of HTTP/2, which it does not speak with 0
+ * @param streams - the maximum number of streams per HTTP/2 connection; 0 disables HTTP/2
  */
 export async function startServer(
   authority: KeyPair,
@@ -76,7 +76,7 @@ export async function startServer(
   return { ...(await listening(server)), greeted, paths, watches, breakNext };
 }
 
-/** Fails if the server refuses it. */
+/** Opens a watch, and throws if the server rejects it. */
 export async function openWatch(transport: Transport): Promise<WatchStream> {
   const { signal } = new AbortController();
   const opened = await transport.openWatch('/leases', { watch: 'true' }, 10_000, signal);

@@ -3,7 +3,7 @@ import { Connection } from '../../../src/lock-server/server/connection.ts';
 import { Host } from '../../../src/testing/virtual/host.ts';
 import { VirtualTime } from '../../../src/testing/virtual/time.ts';
 
-it('says nothing for partitions that another server may own', () => {
+it('a server closes the connection instead of sending messages for a partition that it has lost', () => {
   const said: string[] = [];
   const channel = {
     backlog: 0,

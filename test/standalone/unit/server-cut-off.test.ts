@@ -20,7 +20,7 @@ function server(address: string, pod: string | null, remainingSeconds = 5): Stat
   };
 }
 
-/** A server that somebody starts outside of the cluster, where only `reachable` answer. */
+/** Starts a lock server outside of the cluster, from where only the addresses in `reachable` can be reached. */
 function outside(servers: StatusEntry[], ...reachable: string[]) {
   const time = new VirtualTime();
   const dial = ({ address }: Endpoint, listener: ChannelListener) => {
@@ -59,7 +59,7 @@ function outside(servers: StatusEntry[], ...reachable: string[]) {
 }
 
 describe('a lock server outside of the cluster', () => {
-  it('does not begin where the servers in Pods cannot be reached', async () => {
+  it('does not start if the servers in Pods are unreachable', async () => {
     const { time, seen, over } = outside([server('10.0.0.7:7118', 'orders-1')]);
     const error = await time.settled(over);
     expect(error).toMatchObject({ code: 'SERVER_UNREACHABLE' });
@@ -67,7 +67,7 @@ describe('a lock server outside of the cluster', () => {
     expect(seen.began).toBe(false);
   });
 
-  it('ends when such servers come', async () => {
+  it('stops when unreachable servers in Pods join the service', async () => {
     const servers: StatusEntry[] = [];
     const { time, seen, over } = outside(servers);
     await time.advance(60_000);
@@ -81,7 +81,7 @@ describe('a lock server outside of the cluster', () => {
     ['others run outside, too', [server('10.0.0.7:7118', null)], []],
     ['one Pod can be reached', [server('a:1', 'a'), server('b:1', 'b')], ['b:1']],
     ['the Pods have died', [server('a:1', 'a', -1)], []],
-  ])('goes on where %s', async (_, servers, reachable) => {
+  ])('keeps running if %s', async (_, servers, reachable) => {
     const { time, seen, over, end } = outside(servers, ...reachable);
     await time.advance(60_000);
     expect(seen).toEqual({ began: true, ended: false });

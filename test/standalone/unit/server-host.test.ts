@@ -12,7 +12,7 @@ const LIMITS = { connections: 3, ofClient: 10, ofLock: 10, ofPartition: 10 };
 
 class TestHost {
   readonly time = new VirtualTime();
-  /** How many sessions were read, and how many at a time. */
+  /** The total number of session reads, and the highest number of concurrent ones. */
   reads = 0;
   mostReads = 0;
   readonly host: Host;
@@ -81,7 +81,7 @@ describe('a lock server whose locks fill its memory', () => {
     JSON.stringify({ note: 'x'.repeat(2_000) }),
   ];
 
-  /** Its budget is 16 MiB, and each request counts about 5.3 KB. */
+  /** Fills a server's budget of 16 MiB with requests of about 5.3 KB each. */
   async function fill() {
     const limits = { connections: 100, ofClient: 5_000, ofLock: 10, ofPartition: 5_000 };
     const server = new TestHost(limits, new MemoryBudget(144 * 2 ** 20));
@@ -111,7 +111,7 @@ describe('a lock server whose locks fill its memory', () => {
     expect(client.kinds().at(-1)).toBe('got');
   });
 
-  it('lets a holder reconnect, but accepts fewer connections than its limit', async () => {
+  it('lets a holder reconnect, but rejects new connections before the connection limit is reached', async () => {
     const { server } = await fill();
     const { entries } = server.host.figures;
     const again = server.connect();
@@ -125,15 +125,15 @@ describe('a lock server whose locks fill its memory', () => {
   });
 });
 
-describe('the connections of a lock server', () => {
-  it('are there for clients, however many say nothing', async () => {
+describe('connection handling in a lock server', () => {
+  it('idle unauthenticated connections cannot exhaust the connection limit', async () => {
     const server = new TestHost();
     const silent = [1, 2, 3, 4].map(() => server.connect());
     const client = server.connect();
     client.say(hi('a'));
     await server.time.advance(1_000);
     expect(client.kinds()).toEqual(['welcome']);
-    // Also while it recovers.
+    // Idle connections also time out during a recovery.
     server.host.begin(
       { number: 3, epoch: 7, isValid: () => true },
       undefined,
@@ -144,7 +144,7 @@ describe('the connections of a lock server', () => {
     expect(silent.filter(({ isOpen }) => isOpen)).toEqual([]);
   });
 
-  it('cost few requests at a time, and one each', async () => {
+  it('reads one session per connection, with limited concurrency', async () => {
     const server = new TestHost({ ...LIMITS, connections: 100 });
     const clients = Array.from({ length: 50 }, () => server.connect());
     for (const [n, client] of clients.entries()) client.say(hi(`a-${String(n)}`));
@@ -157,7 +157,7 @@ describe('the connections of a lock server', () => {
     expect(server.mostReads).toBeLessThan(16);
   });
 
-  it('count no more when their client has another one', async () => {
+  it('ignores messages on a connection that the client has replaced', async () => {
     const server = new TestHost();
     server.serve(() => true);
     const [first, second, other] = [server.connect(), server.connect(), server.connect()];
@@ -171,7 +171,7 @@ describe('the connections of a lock server', () => {
       connection.say(['hello', 3, 7, [], [], true]);
     }
     second.say(['get', 3, 1, 'order-17', 'exclusive', 1, 1, null]);
-    // It was long on its way, and does not know of the lock.
+    // A delayed hello on the old connection omits the lock, and would free it.
     first.say(['hello', 3, 7, [], [], true]);
     other.say(['get', 3, 1, 'order-17', 'exclusive', 1, 1, null]);
     await new Promise<void>((resolve) => atLast(resolve));
@@ -179,7 +179,7 @@ describe('the connections of a lock server', () => {
     expect(other.kinds()).toContain('queued');
   });
 
-  it('begin with a hello to the present epoch: one to another counts for nothing', async () => {
+  it('ignores a hello for an old epoch, and the requests that follow it', async () => {
     const server = new TestHost();
     server.serve(() => true);
     const client = server.connect();
@@ -190,7 +190,7 @@ describe('the connections of a lock server', () => {
     expect(client.kinds()).toEqual(['welcome', 'owns']);
   });
 
-  it('get one answer for people at a time', async () => {
+  it('serves other clients between the admin queries of one client', async () => {
     const server = new TestHost();
     const [asker, client] = [server.connect(), server.connect()];
     asker.say(hi('a'));
@@ -205,7 +205,7 @@ describe('the connections of a lock server', () => {
     expect(asker.kinds().filter((kind) => kind === 'answer')).toHaveLength(200);
   });
 
-  it('wait until the Lease names their client, and all that it says waits in order', async () => {
+  it("buffers a client's requests in order until the client is listed in the partition's Lease", async () => {
     const server = new TestHost();
     const lists: unknown[] = [];
     const write: NameList['write'] = async (names) => {
@@ -246,7 +246,7 @@ describe('the connections of a lock server', () => {
     expect(lists).toHaveLength(3);
   });
 
-  it('outlive the loss of a partition', async () => {
+  it('keeps connections open when the server loses a partition', async () => {
     const server = new TestHost();
     let isValid = true;
     server.serve(() => isValid);
@@ -269,7 +269,7 @@ describe('the connections of a lock server', () => {
     expect(next.kinds()).toEqual(['welcome']);
   });
 
-  it('are none after its end', () => {
+  it('rejects new connections after shutdown', () => {
     const server = new TestHost();
     server.host.close();
     expect(server.connect()).toMatchObject({

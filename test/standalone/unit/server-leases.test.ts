@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { formatAddress, parseAddress } from '../../../src/lock-server/server/address.ts';
 import { formatClients, parseClients } from '../../../src/lock-server/server/awaited.ts';
 
-/** Clients and locks. */
+/** Returns the client names and lock hashes in a formatted client list. */
 function namedIn(text: string): Set<string> {
   return new Set(text.split(/[:,.]/).map((name) => name.replace(/^0+(?=.)/, '')));
 }
@@ -19,7 +19,7 @@ describe('the address of a lock server', () => {
     ['[fd00::7]:30718', 'fd00::7', 30_718],
     ['orders-0.orders.billing.svc.cluster.local.', undefined, undefined],
     ['orders-0:7118', 'orders-0', 7_118],
-  ])('may be %s', (text, host = text, port) => {
+  ])('accepts %s', (text, host = text, port) => {
     expect(parseAddress(text)).toEqual({ host, port });
   });
 
@@ -38,11 +38,11 @@ describe('the address of a lock server', () => {
     '[host:7118]:7118',
     '[fd00::7',
     ...['10.0.0.7,fd00::7', 'https://orders-0:7118', 'orders_0..', '-a', 'a b', '0x7f.1', '1'],
-  ])('is not %j', (text) => {
+  ])('rejects %j', (text) => {
     expect(parseAddress(text)).toBeUndefined();
   });
 
-  it('is read as it was written, and connections accept whatever can be read', () => {
+  it('survives formatting and parsing, and always parses to a valid host and port', () => {
     const host = fc.oneof(
       fc.ipV4(),
       fc.ipV6(),
@@ -82,14 +82,14 @@ describe('the address of a lock server', () => {
   });
 });
 
-describe('the clients that the last owner of a part has left', () => {
+describe('the client list in the Lease of a partition', () => {
   const hashes = fc.option(fc.uniqueArray(fc.nat(9_999), { minLength: 1, maxLength: 3 }), {
     nil: undefined,
   });
   const left = fc.record({ held: hashes, waited: hashes });
   const clients = fc.dictionary(fc.stringMatching(/^[a-z][a-z0-9-]{0,5}$/), left, { maxKeys: 4 });
 
-  it('are all known, or none', () => {
+  it('is parsed completely or rejected when its text is corrupted', () => {
     fc.assert(
       fc.property(
         clients,
@@ -105,7 +105,7 @@ describe('the clients that the last owner of a part has left', () => {
           const place = at % (text.length + 1);
           const damaged = text.slice(0, place) + put + text.slice(place + 1);
           const read = parseClients(damaged);
-          // Nothing that the text names is left out.
+          // If the text parses, no client or lock in it may be dropped.
           if (read) expect(namedIn(formatClients(read) ?? '')).toEqual(namedIn(damaged));
         },
       ),

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { formatClients, withAnyLock } from '../../../src/lock-server/server/awaited.ts';
 import { Named } from '../../../src/lock-server/server/named.ts';
 
-/** With a list that is written. */
+/** Returns a registry in which these clients are registered. */
 function naming(...clients: readonly string[]): Named {
   const named = new Named(new Map(), []);
   for (const client of clients) named.add(client);
@@ -20,13 +20,13 @@ function crowd(count: number): readonly string[] {
   return Array.from({ length: count }, (_, n) => `client-${String(n).padStart(40, '0')}`);
 }
 
-describe('the clients that the Lease of a partition names', () => {
-  it('are on both lists while one replaces the other', () => {
+describe('the client registry of a partition', () => {
+  it('counts a client as registered only if it is on both the stored list and the list in flight', () => {
     const named = naming('leaves', 'stays');
     named.forget('leaves');
     expect(named.lacks).toBe('order');
     expect(named.send()).toEqual(withAnyLock(['stays']));
-    // It comes back, and the list without it may be there by now.
+    // The removed client returns, but the list without it may already be stored.
     expect([named.add('leaves'), named.add('new'), named.add('stays')]).toEqual([
       false,
       false,
@@ -37,7 +37,7 @@ describe('the clients that the Lease of a partition names', () => {
     expect(write(named)).toEqual(['stays', 'leaves', 'new']);
   });
 
-  it('are not the quiet ones, until the list has them with any lock again', () => {
+  it('requires a quiet client to register again before it gets another lock', () => {
     const named = naming('quiet', 'busy');
     const narrow = (locks: readonly number[]): boolean =>
       named.narrow(
@@ -50,7 +50,7 @@ describe('the clients that the Lease of a partition names', () => {
     expect([named.add('quiet'), named.add('busy')]).toEqual([false, true]);
     named.written();
     expect([named.has('quiet'), named.lacks]).toEqual([false, 'names']);
-    // It waits for its name.
+    // A client that waits for its registration is not marked as quiet.
     narrow([7]);
     write(named);
     expect([named.has('quiet'), named.lacks]).toEqual([true, undefined]);
@@ -58,7 +58,7 @@ describe('the clients that the Lease of a partition names', () => {
     expect(formatClients(named.send() ?? new Map())).toBe('busy:*:*,quiet::');
   });
 
-  it('are taken for quiet a few at a time, and those last that have asked again', () => {
+  it('marks at most 10 clients as quiet per check, and reactivated clients last', () => {
     const named = naming(...crowd(15));
     const quiet = (): readonly [wasHasty: boolean, clients: number] => {
       const wasHasty = named.narrow(
@@ -78,7 +78,7 @@ describe('the clients that the Lease of a partition names', () => {
     ]);
   });
 
-  it('are all, without a list', () => {
+  it('admits every client while the Lease has no list', () => {
     const named = new Named(undefined, undefined);
     expect([named.add('a'), named.lacks]).toEqual([true, undefined]);
     named.recovered((client) => client === 'a');
@@ -86,7 +86,7 @@ describe('the clients that the Lease of a partition names', () => {
     expect([named.has('a'), named.add('b')]).toEqual([true, false]);
   });
 
-  it('are those of the last owner, until the recovery ends', () => {
+  it("keeps the previous owner's clients listed until the recovery ends", () => {
     const named = new Named(withAnyLock(['present', 'missing']), ['present', 'missing']);
     named.add('new');
     expect(write(named)).toEqual(['present', 'missing', 'new']);
@@ -94,7 +94,7 @@ describe('the clients that the Lease of a partition names', () => {
     expect(write(named)).toEqual(['present', 'new']);
   });
 
-  it('are all when a list that is too long was removed, until it would be shorter', () => {
+  it('removes a list that is too long, and admits every client until the list would be much shorter', () => {
     const many = crowd(3_700);
     const named = naming(...many);
     expect(formatClients(withAnyLock(many))).toBeDefined();
@@ -102,7 +102,7 @@ describe('the clients that the Lease of a partition names', () => {
     expect(more.some((client) => named.add(client))).toBe(false);
     expect(formatClients(withAnyLock([...many, ...more]))).toBeUndefined();
     expect([named.lacks, named.send()]).toEqual(['names', undefined]);
-    // The next owner may still find the list.
+    // The removal is not confirmed yet, so the next owner may still find the old list.
     expect([named.has(many[0] ?? ''), named.has(more[0] ?? '')]).toEqual([true, false]);
     named.written();
     expect([named.add('another'), named.lacks]).toEqual([true, undefined]);
@@ -113,13 +113,13 @@ describe('the clients that the Lease of a partition names', () => {
     expect(write(named)).toHaveLength(2_401);
   });
 
-  it('are soon those of the last owner, too, if the Lease lost its list', () => {
+  it("includes the previous owner's clients when it rewrites a missing list", () => {
     const named = new Named(undefined, ['missing']);
     expect([named.add('new'), named.lacks]).toEqual([true, 'order']);
     expect(write(named)).toEqual(['missing', 'new']);
   });
 
-  it('are all when the list is given up', () => {
+  it('admits every client once the owner has stopped writing the list', () => {
     const named = naming('a');
     named.add('b');
     named.send();

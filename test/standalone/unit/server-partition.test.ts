@@ -15,7 +15,7 @@ function claim(id: number, lock: string, counter = id): Claim {
   return [...ask(id, lock), 8, counter];
 }
 
-/** A partition whose last owner has told its clients, or none. */
+/** Creates a partition in recovery. `awaited` is the previous owner's client list, if it stored one. */
 function after(awaited?: Clients): { partition: Partition; heard: unknown[][] } {
   const heard: unknown[][] = [];
   const partition = new Partition({
@@ -32,7 +32,7 @@ function after(awaited?: Clients): { partition: Partition; heard: unknown[][] } 
   return { partition, heard };
 }
 
-/** Who has heard what of which request since the last look. */
+/** Drains the sent messages, and formats each as `client type id`. */
 function briefly(heard: unknown[][]): string[] {
   return heard.splice(0).map(([who, kind, , what]) => [who, kind, what].join(' ').trim());
 }
@@ -41,8 +41,8 @@ const MISSING: Clients = new Map([
   ['missing', { held: new Set([hashOf('held')]), waited: new Set([hashOf('waited')]) }],
 ]);
 
-describe('a partition after an owner that knew its clients', () => {
-  it('keeps back only the locks of those who are missing', () => {
+describe('a partition that recovers with a client list', () => {
+  it('reserves only the locks of clients that have not reported yet', () => {
     const { partition, heard } = after(MISSING);
     for (const [id, lock] of ['free', 'held', 'waited'].entries()) {
       partition.get('other', ask(id, lock), false);
@@ -54,7 +54,7 @@ describe('a partition after an owner that knew its clients', () => {
     expect(briefly(heard)).toEqual(['other got 1', 'recovered']);
   });
 
-  it('gives them back what they held, and nothing else', () => {
+  it('accepts claims only for the locks that the list shows as held by the client', () => {
     const { partition, heard } = after(MISSING);
     partition.hello('missing', [claim(1, 'held'), claim(2, 'free')], []);
     expect(partition.locks.get('held')?.holders).toMatchObject([{ client: 'missing' }]);
@@ -62,7 +62,7 @@ describe('a partition after an owner that knew its clients', () => {
     expect(briefly(heard)).toContain('recovered');
   });
 
-  it('answers tries as soon as the lock is not kept back', () => {
+  it('responds to a pending try as soon as the lock is no longer reserved', () => {
     const { partition, heard } = after(MISSING);
     partition.get('other', ask(1, 'held'), true);
     partition.hello('missing', [claim(1, 'held')], []);
@@ -70,7 +70,7 @@ describe('a partition after an owner that knew its clients', () => {
   });
 });
 
-it('what one owner tells the next names the clients if there are too many locks, and nobody if there are too many clients', () => {
+it('the client list uses wildcards if there are too many locks, and is omitted if there are too many clients', () => {
   const held = new Set(Array.from({ length: 30_000 }, (_, lock) => hashOf(String(lock))));
   const many: Clients = new Map([['one', { held, waited: new Set() }]]);
   expect(parseClients(formatClients(many))).toEqual(
@@ -81,12 +81,12 @@ it('what one owner tells the next names the clients if there are too many locks,
   expect(formatClients(crowd)).toBeUndefined();
 });
 
-/** One of three permits, or more. */
+/** A claim for `weight` permits of a semaphore with three permits. */
 function permits(weight: number, counter: number): Claim {
   return [1, 'slots', 'permit', weight, 3, null, 8, counter];
 }
 
-describe('claims that contradict each other', () => {
+describe('conflicting claims during recovery', () => {
   const claims = new Map([
     ['stale', permits(2, 1)],
     ['second', permits(1, 2)],
@@ -97,14 +97,14 @@ describe('claims that contradict each other', () => {
     ['third', 'stale', 'second'],
     ['second', 'third', 'stale'],
   ];
-  it.each(orders)('cost nobody a lock that fits beside later grants: %s, %s, %s', (...order) => {
+  it.each(orders)('evict only holds that conflict with later grants, in hello order %s, %s, %s', (...order) => {
     const { partition } = after();
     for (const client of order) partition.hello(client, [claims.get(client) ?? permits(1, 0)], []);
     const holders = partition.locks.get('slots')?.holders.map(({ client }) => client);
     expect(holders?.sort()).toEqual(['second', 'third']);
   });
 
-  it('leave no lock behind that nobody seems to hold', () => {
+  it('keep the lock registered when its only holder is evicted by a later claim', () => {
     const { partition } = after();
     partition.hello('stale', [claim(1, 'order', 3)], []);
     partition.hello('holder', [], [claim(1, 'order', 9)]);
@@ -113,7 +113,7 @@ describe('claims that contradict each other', () => {
   });
 });
 
-it('grants no permits beside those of a program that states another number', () => {
+it('a partition grants no permits while a holder states a different number of permits', () => {
   const { partition, heard } = after();
   partition.get('other', [1, 'slots', 'permit', 1, 9, null], false);
   partition.hello('holder', [permits(3, 1)], []);
@@ -123,7 +123,7 @@ it('grants no permits beside those of a program that states another number', () 
   expect(heard).toContainEqual(expect.arrayContaining(['other', 'got']));
 });
 
-it('repeats a request to release a lock, which its holder may not have heard', () => {
+it("a partition resends a release request after the holder's next hello", () => {
   const { partition, heard } = after();
   partition.hello('holder', [claim(1, 'order')], []);
   for (const holder of partition.locks.get('order')?.holders ?? [])
@@ -133,7 +133,7 @@ it('repeats a request to release a lock, which its holder may not have heard', (
   expect(heard).toContainEqual(['holder', 'wanted', 0, 1, 'an update']);
 });
 
-it('tells those their ticket who begin to wait with a hello, so that they keep their place', () => {
+it('a partition sends a ticket to each waiter whose hello has none', () => {
   const { partition, heard } = after();
   partition.hello('holder', [claim(1, 'order')], []);
   partition.hello('first', [], [[...ask(1, 'order'), 0, 0]]);

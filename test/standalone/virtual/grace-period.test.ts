@@ -91,7 +91,7 @@ describe('a lost hold of a lock server', () => {
     expect(await holdersAfter(1)).toEqual(['b']);
   });
 
-  it('is freed at once if a person revokes the session', async () => {
+  it('is freed immediately if an administrator revokes the session', async () => {
     const { revokeSession, holdersAfter } = await contendedOnServer();
     revokeSession();
     expect(await holdersAfter(1)).toEqual(['b']);

@@ -6,7 +6,7 @@ import { ServerWorld, served, occupied, acquire, SERVICE } from './world/lock-se
 import { rejection } from './world/helpers.ts';
 
 describe('a client of lock servers', () => {
-  it('may use two services at once', async () => {
+  it('can use two services at the same time', async () => {
     const { world, time, a: client } = new ServerWorld();
     world.serve('first');
     world.serve('second', {}, 'users');
@@ -28,7 +28,7 @@ describe('a client of lock servers', () => {
     expect(await refused).toMatchObject({ code: 'CLOSED' });
   });
 
-  it('ends a release that no server has confirmed when it closes', async () => {
+  it('finishes a pending release as unconfirmed when it closes', async () => {
     const { world, time, a, held } = await occupied();
     world.cutOff(a);
     await time.advance(5_000);
@@ -38,7 +38,7 @@ describe('a client of lock servers', () => {
     expect(a.eventsOf('released')).toMatchObject([{ confirmed: false }]);
   });
 
-  it('gets its locks when more callers have waited for a server than it lets wait', async () => {
+  it('serves waiters up to the per-client limit and rejects the rest when a server becomes available', async () => {
     const { world, time, a: client } = new ServerWorld();
     const lock = client.server('orders').lock('a');
     let refused = 0;
@@ -58,7 +58,7 @@ describe('a client of lock servers', () => {
     expect(granted).toBeGreaterThanOrEqual(5_000);
   });
 
-  it('is told that others state another number of permits, also when it connects only now', async () => {
+  it('gets PERMITS_DISAGREE for a different number of permits, even on its first request', async () => {
     const { time, a, b } = served();
     const slots = (process: VirtualProcess, permits: number): Semaphore =>
       process.server(SERVICE).semaphore('slots', { permits });
@@ -69,7 +69,7 @@ describe('a client of lock servers', () => {
     }
   });
 
-  it('keeps locks whose names are much longer on the way', async () => {
+  it('keeps locks after a reconnect even if JSON escaping makes their names much longer', async () => {
     const { world, time, a: client } = new ServerWorld();
     world.serve('server');
     const names = Array.from({ length: 300 }, (_, n) => `${'\u0001'.repeat(1_000)} ${String(n)}`);
@@ -80,7 +80,7 @@ describe('a client of lock servers', () => {
     expect(held.filter(({ valid }) => !valid)).toHaveLength(0);
   });
 
-  it('closes while a lock is downgraded, and only then lets others have it', async () => {
+  it('never overlaps with the next holder if it closes during a downgrade', async () => {
     const { world, time } = new ServerWorld();
     world.serve('server');
     const [client, other] = [world.process('client'), world.process('other')];
@@ -102,20 +102,20 @@ describe('a client of lock servers', () => {
     expect(next?.valid).toBe(true);
   });
 
-  it('does not wait for ever for a welcome', async () => {
+  it("reconnects if the server's welcome does not arrive", async () => {
     const { world, time, a: client } = new ServerWorld();
     world.serve('server');
     const acquired = acquire(client);
     const open = (): readonly { hold(duration: number): void }[] =>
       world.connections.openOf(client.host);
     await time.runUntil(() => open().length > 0, 10_000);
-    // It is being made, and what is sent over it later gets lost.
+    // Let the connection open, then block everything that is sent over it.
     await time.advance(3);
     for (const connection of open()) connection.hold(60_000);
     expect((await time.settled(acquired, 8_000)).valid).toBe(true);
   });
 
-  it('keeps its connection when it stands still for a moment', async () => {
+  it('keeps its connection across short pauses of its process', async () => {
     const { world, time } = new ServerWorld();
     world.serve('server');
     const client = world.process('client', { ttl: 60 });
@@ -124,20 +124,20 @@ describe('a client of lock servers', () => {
     world.latency = () => 300;
     for (let pauses = 0; pauses < 3; pauses += 1) {
       await world.standstill(client, 3_300);
-      // It sends what was due, and hears the answer only after the next pause.
+      // The client sends its overdue heartbeat, and reads the response only after the next pause.
       await time.advance(200);
     }
     expect(world.connections.openOf(client.host)[0] === before).toBe(true);
   });
 
-  it('says why a try fails when the API server cannot be reached', async () => {
+  it('mentions the API server in the error of tryAcquire if the API server is unreachable', async () => {
     const { time, a: client } = new ServerWorld();
     client.host.cut = true;
     const trying = client.server('orders').lock('a').tryAcquire();
     await expect(time.settled(trying)).rejects.toThrow(/at the API server/);
   });
 
-  it('passes over a server whose entry is malformed, and says so once', async () => {
+  it('skips a server whose member entry is malformed, and reports it once', async () => {
     const { world, store, time } = new ServerWorld();
     const members = `${SERVICE}.server.members`;
     await world.serveFor('server', 5_000);
@@ -145,7 +145,7 @@ describe('a client of lock servers', () => {
     const [key, entry] = Object.entries(annotations).find(([name]) =>
       name.startsWith('holder.leasehold.dev/'),
     ) ?? ['', ''];
-    // Of the same session, so that nobody takes them for dead.
+    // Reuse the live server's session, so that the entries are not removed as dead.
     const others = [
       '"[orders-0:7118]:7118"',
       '"[[fd00::7]]:7118"',
@@ -155,7 +155,7 @@ describe('a client of lock servers', () => {
       'null',
       '"\\u0000:1"',
     ].map((address, n): [string, string] => [
-      // Before the server's own.
+      // These keys sort before the server's own entry.
       `holder.leasehold.dev/00000000-${String(n + 1)}`,
       entry.replace(/ data=[^ ]*/, ` data={"address":${address},"key":"k"}`),
     ]);

@@ -9,7 +9,7 @@ function listIn({ told }: ServerWorld): string | undefined {
   return / clients=(\S*)/.exec(told)?.[1];
 }
 
-/** The client is cut off, and its server crashes when there is another one. */
+/** Starts a second server, then disconnects the client and crashes the first server. */
 async function loseBoth(world: ReturnType<typeof served>, client: VirtualProcess): Promise<void> {
   await world.serveFor('second', 1_500);
   world.cutOff(client);
@@ -17,7 +17,7 @@ async function loseBoth(world: ReturnType<typeof served>, client: VirtualProcess
 }
 
 describe('after the crash of a lock server', () => {
-  it('others can have its locks as soon as its clients have said what they hold', async () => {
+  it('the next owner grants locks as soon as all clients have reported their holds', async () => {
     const { world, time, first, b, held } = await occupied();
     const waiting = acquire(b);
     await world.serveFor('second', 1_500);
@@ -28,7 +28,7 @@ describe('after the crash of a lock server', () => {
     await time.settled(waiting, 100);
   });
 
-  it('they can have them when a client that died with it is proven dead', async () => {
+  it('the next owner grants the lock of a crashed client once its session is revoked', async () => {
     const { world, time, first, a, b } = await occupied();
     const next = acquire(b);
     await world.serveFor('second', 1_500);
@@ -38,7 +38,7 @@ describe('after the crash of a lock server', () => {
     await time.settled(next, 1_000);
   });
 
-  it('nobody gets a lock whose holder was named in a write that came late', async () => {
+  it('a lock never has two holders if the write of the client list is delayed', async () => {
     const { world, time, a, b } = served();
     await time.advance(1_000);
     const late: Fault = { kind: 'late', after: 100, lands: 20_000 };
@@ -50,7 +50,7 @@ describe('after the crash of a lock server', () => {
     expect([next.valid, held?.valid ?? false]).toEqual([true, false]);
   });
 
-  it('its clients are known although the list of the owner before it is written late', async () => {
+  it("a holder is protected even if the previous owner's last list write arrives late", async () => {
     const { world, time, first, a, b } = served();
     const second = await world.serveFor('second', 1_500);
     world.injectOnce(
@@ -67,10 +67,10 @@ describe('after the crash of a lock server', () => {
     await world.untilNext(held, acquire(b));
   });
 
-  it('a client is still known that has released its locks and takes others', async () => {
+  it('a client that released its locks and acquired again is still protected', async () => {
     const { world, time, first, a, b, c } = served();
     await world.passOn(acquire(a));
-    // Another list is written.
+    // A second client makes the server write a new list.
     await world.passOn(acquire(b));
     await world.serveFor('second', 1_500);
     const held = await time.settled(acquire(a));
@@ -79,7 +79,7 @@ describe('after the crash of a lock server', () => {
     await world.untilNext(held, acquire(c));
   });
 
-  it('its clients are known, too, to the next owner but one', async () => {
+  it('a disconnected holder is still protected if the next owner crashes too', async () => {
     const { world, time, first, a, b, held } = await occupied();
     const second = await world.serveFor('second', 1_500);
     world.cutOff(a);
@@ -90,7 +90,7 @@ describe('after the crash of a lock server', () => {
     await world.untilNext(held, acquire(b));
   });
 
-  it('nobody is taken for known whom an owner without a list has served', async () => {
+  it("a holder is protected even if the crashed owner's Lease with the client list was deleted", async () => {
     const { world, store, time, a, b, c } = served();
     await time.settled(acquire(b, 'order-18'));
     store.removeByHand(PARTITION);
@@ -110,7 +110,7 @@ const FAULTS: readonly [string, Fault][] = [
 ];
 
 describe('the list of clients in the Lease of a partition', () => {
-  it('has who has asked for a lock, until the server has forgotten it', async () => {
+  it('lists a client from its first lock request until the server forgets it', async () => {
     const { world, time, a, b } = served();
     await time.settled(acquire(a, 'elsewhere'));
     await time.advance(1_000);
@@ -123,7 +123,7 @@ describe('the list of clients in the Lease of a partition', () => {
     expect(listIn(world)).toMatch(/^b-[^,]*:\*:\*$/);
   });
 
-  it('is written once for all who come at the same time', async () => {
+  it('batches the registrations of clients that arrive at the same time', async () => {
     const { world, time } = served();
     await time.advance(1_000);
     const from = world.requests.length;
@@ -135,7 +135,7 @@ describe('the list of clients in the Lease of a partition', () => {
     expect(world.requests.slice(from).filter(isWrite).length).toBeLessThan(10);
   });
 
-  it('is whole again after a recovery without one', async () => {
+  it('is rewritten after a recovery that started without a list', async () => {
     const { world, time, first, held } = await occupied();
     await world.serveFor('second', 1_500);
     world.removeList();
@@ -147,7 +147,7 @@ describe('the list of clients in the Lease of a partition', () => {
     expect(held.valid).toBe(true);
   });
 
-  it.each(FAULTS)('is written again if that was %s', async (_, fault) => {
+  it.each(FAULTS)('is written again if the write was %s', async (_, fault) => {
     const { world, time, a, b } = served();
     await time.advance(1_000);
     world.injectOnce(on('first', 'replace', PARTITION), fault);
@@ -160,7 +160,7 @@ describe('the list of clients in the Lease of a partition', () => {
   it.each([
     ['of another epoch, with an old list', 'v=1 epoch=7 ttl=12500 by=me clients=x:*:*'],
     ['that cannot be read', 'v=2'],
-  ])('is given up if a person writes one %s', async (_, text) => {
+  ])('is removed if a manual edit leaves an annotation %s', async (_, text) => {
     const { world, time, a, b } = served();
     await time.advance(1_000);
     world.told = text;
@@ -177,7 +177,7 @@ it.each([
   ['with a negative ttl', / ttl=\d+/, ' ttl=-5'],
   ['without an epoch', / epoch=\d+/, ' epoch='],
   ['without a list of clients that can be read', /$/, ' clients=,'],
-])('nobody gets a lock that another holds by a Lease %s', async (_, part, damage) => {
+])('a lock never has two holders after a takeover from a partition Lease %s', async (_, part, damage) => {
   const { world, time, first, a, b, held } = await occupied({ ttl: 20 });
   first.process.crash();
   world.cutOff(a);
@@ -191,13 +191,13 @@ it.each([
   expect(second.process.events.some(({ type }) => type === 'shard-started')).toBe(true);
 });
 
-describe('a new service', () => {
+describe('a new lock service', () => {
   const isCreate = on('server', 'create', PARTITION);
 
   it.each<[string, Fault]>([
     ...FAULTS,
     ['refused by a quota', { kind: 'refuse', status: 409, reason: 'Conflict' }],
-  ])('grants all locks at once if a CREATE is %s', async (_, fault) => {
+  ])('grants locks without a recovery delay if a CREATE is %s', async (_, fault) => {
     const { world, time } = new ServerWorld();
     world.injectOnce(isCreate, fault);
     world.serve('server');
@@ -205,7 +205,7 @@ describe('a new service', () => {
     expect(world.requests.filter(isCreate).length).toBeGreaterThan(1);
   });
 
-  it('grants its other locks if a Lease can never be created', async () => {
+  it("grants the locks of other partitions if one partition's Lease cannot be created", async () => {
     const { world, time } = new ServerWorld();
     world.injectEach(isCreate, FORBIDDEN);
     world.serve('server');

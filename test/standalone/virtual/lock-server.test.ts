@@ -19,7 +19,7 @@ beforeEach(() => {
 });
 
 describe('a lock server', () => {
-  it('passes locks on to another server without a loss', async () => {
+  it('hands its partitions over to another server without losing a hold', async () => {
     const server = cluster.server('orders');
     const [first, second] = [cluster.process('first'), cluster.process('second')];
     const held = await cluster.settled(lockOf(first).acquire());
@@ -36,7 +36,7 @@ describe('a lock server', () => {
     expect(after.fence).toBeGreaterThan(held.fence);
   });
 
-  it('begins at once if it is alone, else when clients have had time to connect to it', async () => {
+  it('takes partitions immediately if it is alone, and otherwise waits for clients to connect', async () => {
     const owners = (): Set<string> =>
       new Set(
         Array.from({ length: 16 }, (_, part) =>
@@ -53,7 +53,7 @@ describe('a lock server', () => {
     expect(owners()).toEqual(new Set([first.name, second.name]));
   });
 
-  it('keeps back only what a client holds that does not answer when another server takes over', async () => {
+  it('reserves only the locks of an unresponsive client after a handover', async () => {
     const server = cluster.server('orders');
     const [frozen, other] = [cluster.process('frozen'), cluster.process('other')];
     const held = await cluster.settled(lockOf(frozen, 'held').acquire());
@@ -73,7 +73,7 @@ describe('a lock server', () => {
     expect(held.valid).toBe(true);
   });
 
-  it('gives a lock to one holder in a process that calls the servers by two names', async () => {
+  it('keeps a lock exclusive if a process refers to the service by both its name and its Lease name', async () => {
     cluster.server('All orders');
     const { leasehold } = cluster.process('first');
     const held = await cluster.settled(leasehold.server('All orders').lock('a').acquire());
@@ -98,7 +98,7 @@ describe('a lock server', () => {
 
 const REFUSED = { code: 'INVALID_ARGUMENT' };
 
-describe('what locks of a lock server lack is refused where it is asked for:', () => {
+describe('locks of a lock server reject the unsupported option', () => {
   it('lockDelay', () => {
     const server = cluster.process('first').leasehold.server('orders');
     const options = { permits: 2, lockDelay: '5s' };
@@ -123,7 +123,7 @@ describe('what locks of a lock server lack is refused where it is asked for:', (
   });
 });
 
-it('a text that is too long is refused before it is sent, and the client keeps its locks', async () => {
+it('a query that is too long is rejected before it is sent, and the client keeps its locks', async () => {
   cluster.server('orders');
   const server = cluster.process('first').leasehold.server('orders');
   const held = await cluster.settled(server.lock('a').acquire());
@@ -134,14 +134,13 @@ it('a text that is too long is refused before it is sent, and the client keeps i
   await expect(server.query({ what: 'lock', name: reason }, reason)).rejects.toMatchObject(REFUSED);
   await cluster.advance('1m');
   expect(held.valid).toBe(true);
-  // More than a Lease takes.
+  // A lock server accepts a longer reason than a lock in a Lease does.
   const asking = server.lock('a').requestRelease({ reason: 'y'.repeat(300) });
   expect(await cluster.settled(asking)).toBe(1);
 });
 
-/** All locks, page by page. */
-describe('people who ask a lock server', () => {
-  it('hear of all locks, however long the answers are', async () => {
+describe('admin queries to a lock server', () => {
+  it('list all locks, even if that takes many large pages', async () => {
     cluster.server('orders');
     cluster.server('orders');
     const orders = cluster.process('holder').leasehold.server('orders');
@@ -167,7 +166,7 @@ describe('people who ask a lock server', () => {
     await cluster.settled(asker.lock('another').acquire());
   });
 
-  it('reach it although the API server needs seconds to say where it is', async () => {
+  it('reach the server even if looking it up at the API server takes seconds', async () => {
     const world = served();
     await world.time.advance(1_000);
     world.injectEach(on('a'), { kind: 'slow', there: 1_000, back: 1_000 });
@@ -175,7 +174,7 @@ describe('people who ask a lock server', () => {
     expect(partitions).toHaveLength(PARTITIONS);
   });
 
-  it('take one lock, and ask for another', async () => {
+  it('can request the release of a lock, and take it by force', async () => {
     cluster.server('orders');
     const orders = cluster.process('holder').leasehold.server('orders');
     const waiter = cluster.process('waiter').leasehold.server('orders');
@@ -208,7 +207,7 @@ describe('people who ask a lock server', () => {
   });
 });
 
-/** What the process was told about its lock servers. */
+/** The outage and recovery events that the process has reported for its lock servers. */
 function told({ events }: TestProcess): string[] {
   return events.flatMap((event) => {
     if (event.type === 'server-trouble') return [`${event.server}: ${event.error}`];
@@ -220,8 +219,8 @@ const NONE = expect.stringMatching(
   /^orders: lock server orders does not answer: no server of this name runs .*: see why its Pods do not/,
 ) as string;
 
-describe('a lock server that does not answer', () => {
-  it('is reported once to all who wait, again while that lasts, and when it is over', async () => {
+describe('an unreachable lock server', () => {
+  it('is reported once for all waiters, again every 5 minutes, and when it recovers', async () => {
     const client = cluster.process('client');
     const orders = client.leasehold.server('orders');
     const acquired = ['a', 'b', 'c', 'd'].map((name) => orders.lock(name).acquire());
@@ -237,7 +236,7 @@ describe('a lock server that does not answer', () => {
     expect(told(client)).toEqual([NONE, NONE, 'orders answers']);
   });
 
-  it('is reported with its reason when a server can no longer be reached', async () => {
+  it('is reported with the connection error', async () => {
     const server = cluster.server('orders');
     const client = cluster.process('client');
     const lock = lockOf(client);
@@ -251,7 +250,7 @@ describe('a lock server that does not answer', () => {
     expect(told(client).at(-1)).toBe('orders answers');
   });
 
-  it('is not taken for a holder by those who give up', async () => {
+  it("is the cause of a waiter's TIMEOUT error", async () => {
     const server = cluster.server('orders');
     const lock = lockOf(cluster.process('client'));
     await cluster.settled((await cluster.settled(lock.acquire())).release());
@@ -261,7 +260,7 @@ describe('a lock server that does not answer', () => {
     expect(await cluster.settled(failed)).toMatchObject({ code: 'TIMEOUT', cause });
   });
 
-  it('is not reported when nobody waits any more', async () => {
+  it('is not reported if no caller is waiting any more', async () => {
     const client = cluster.process('client');
     const lock = lockOf(client);
     const tried = lock.acquire({ timeout: '3s' }).catch((error: unknown) => error);

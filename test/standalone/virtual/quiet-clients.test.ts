@@ -4,10 +4,10 @@ import type { VirtualProcess } from '../sim/world/process.ts';
 import { MINUTE } from './world/helpers.ts';
 import { ServerWorld, acquire, occupied, served } from './world/lock-servers.ts';
 
-/** Of the same partition. */
+/** Two locks of the same partition. */
 const [HELD, FREE] = ['order-17', 'order-5'];
 
-/** A server, and a client that has asked it for nothing for a while since it did this. */
+/** Starts a server and a client that runs `begin` and then requests no lock for two minutes. */
 async function given<T>(begin: (quiet: VirtualProcess, other: VirtualProcess) => Promise<T>) {
   const { world, time } = new ServerWorld();
   const server = world.serve('server');
@@ -20,7 +20,7 @@ async function given<T>(begin: (quiet: VirtualProcess, other: VirtualProcess) =>
     quiet,
     other,
     begun,
-    /** The next server owns the partition soon. */
+    /** Starts a second server, applies a fault to the quiet client, and crashes the first server. */
     crash: async (client: (process: VirtualProcess) => void): Promise<void> => {
       await world.serveFor('next', 1_500);
       client(quiet);
@@ -29,15 +29,15 @@ async function given<T>(begin: (quiet: VirtualProcess, other: VirtualProcess) =>
   };
 }
 
-/** What the Lease says about the quiet client. */
+/** The quiet client's entry in the client list of the partition's Lease. */
 function listed({ told }: ServerWorld): string | undefined {
   return /quiet-\w+:([^, ]*)/.exec(told)?.[1];
 }
 
 const die = (process: VirtualProcess): void => process.crash();
 
-describe('a client that has asked for nothing for a while', () => {
-  it('keeps back only its own locks if it dies together with the server', async () => {
+describe('a quiet client (one that has requested no lock for a while)', () => {
+  it('blocks only its own locks if it crashes together with the server', async () => {
     const { time, other, crash } = await given((quiet) => acquire(quiet, HELD));
     await crash(die);
     await time.settled(acquire(other, FREE), 500);
@@ -48,7 +48,7 @@ describe('a client that has asked for nothing for a while', () => {
     await time.settled(next, 3_000);
   });
 
-  it('keeps back nothing if it has nothing', async () => {
+  it('blocks no lock after a crash if it holds none', async () => {
     const { time, other, crash } = await given(async (quiet) =>
       (await acquire(quiet, HELD)).release(),
     );
@@ -64,7 +64,7 @@ describe('a client that has asked for nothing for a while', () => {
     expect(begun.valid).toBe(true);
   });
 
-  it('is known as the holder of a lock that it was granted meanwhile', async () => {
+  it('keeps a lock that it was granted while quiet protected across a server crash', async () => {
     const { world, time, other, begun, crash } = await given(async (quiet, other) => {
       const held = await acquire(other, HELD);
       return { held, next: acquire(quiet, HELD) };
@@ -75,7 +75,7 @@ describe('a client that has asked for nothing for a while', () => {
     await world.untilNext(held, acquire(other, HELD));
   });
 
-  it('is named with any lock before it gets another one', async () => {
+  it('is listed with a wildcard again before it gets another lock', async () => {
     const { world, time, quiet, other, crash } = await given((quiet) => acquire(quiet, HELD));
     expect(listed(world)).toMatch(/^\w+:$/);
     const held: Held = await time.settled(acquire(quiet, FREE));
@@ -85,8 +85,8 @@ describe('a client that has asked for nothing for a while', () => {
   });
 });
 
-it('a client is not quiet that has still to tell the next server what it holds', async () => {
-  // Its clients rely on its answers for longer than others need to be quiet.
+it('a server does not mark a client as quiet before the client has reported its holds', async () => {
+  // The first server's TTL is longer than the time after which the next servers mark clients as quiet.
   const { world, time, first, a, b, held } = await occupied({ ttl: 18 });
   const second = await world.serveFor('second', 1_500);
   world.cutOff(a);
@@ -98,10 +98,10 @@ it('a client is not quiet that has still to tell the next server what it holds',
   await world.untilNext(held, next);
 });
 
-it('servers soon write few lists, however seldom clients ask', async () => {
+it('servers soon write client lists rarely, even if clients keep alternating between quiet and active', async () => {
   const { world, time } = served();
   const clients = Array.from({ length: 10 }, (_, n) => world.client(`c${String(n)}`));
-  /** Each client asks each partition about once a minute. */
+  /** Each client requests a lock in each partition about once a minute. */
   const work = async (minutes: number): Promise<void> => {
     for (let second = 0; second < 60 * minutes; second += 1) {
       for (const one of clients.filter(() => world.random() < 0.25)) {

@@ -13,7 +13,7 @@ const LOCKS = Array.from({ length: PARTITIONS }, (_, partition) =>
   ),
 );
 
-/** Those of them that the first server has. */
+/** The locks in `LOCKS` whose partitions the first server owns. */
 function ofFirst({ store }: ServerWorld): string[] {
   return LOCKS.filter((_, partition) => {
     const owner = store.peek(`${SERVICE}.server.shard-${String(partition)}`);
@@ -21,7 +21,7 @@ function ofFirst({ store }: ServerWorld): string[] {
   });
 }
 
-it('a lock server that ends hands over one part after the other, and serves the rest meanwhile', async () => {
+it('a lock server that shuts down hands over one partition at a time, and keeps serving the rest', async () => {
   const { world, time, a } = new ServerWorld();
   const first = world.serve('first');
   await world.serveFor('second', 5_000);
@@ -39,7 +39,7 @@ describe('a lock server whose Pod is deleted by force', () => {
     ['before', 0, 300],
     ['after', 300, 0],
   ])(
-    'is followed at once if its session goes %s the kubelet tells it to end, and so is one that has just begun',
+    'is replaced immediately if its session is deleted %s SIGTERM, even while another server is starting',
     async (_, collectedAfter, toldAfter) => {
       const { world, time, a } = new ServerWorld();
       const [first, second] = [world.serve('first'), world.serve('second')];
@@ -52,19 +52,19 @@ describe('a lock server whose Pod is deleted by force', () => {
       time.schedule(collectedAfter, () => deleteSessions(world, second.process));
       time.schedule(toldAfter, () => second.handOver());
       time.schedule(toldAfter + 2_000, () => second.process.crash());
-      // The one that has just begun rests for two seconds before it takes parts over from others.
+      // A server that has just started waits two seconds before it takes partitions from others.
       await time.advance(1_000);
       const others = LOCKS.map((lock) => acquire(world.client(`c-${lock}`), lock));
       await time.settled(Promise.all(held.map((one) => one.release())));
       await time.settled(Promise.all(others), 200);
       expect(time.now - deletedAt).toBeLessThan(1_500);
       expect(a.eventsOf('lost')).toEqual([]);
-      // Others would leave parts to it if it joined again.
+      // The deleted server must not rejoin the group, or the others would assign partitions to it.
       expect(second.process.eventsOf('member-joined')).toHaveLength(1);
     },
   );
 
-  it('has released its part before it is killed, although the next one is too busy to ask for it', async () => {
+  it('releases its partitions before it is killed, even if the next owner is paused', async () => {
     const { world, time, a } = new ServerWorld();
     const [first, second] = [world.serve('first'), world.serve('second')];
     await time.advance(5_000);
@@ -76,12 +76,12 @@ describe('a lock server whose Pod is deleted by force', () => {
     await time.settled(Promise.all(LOCKS.map((lock) => acquire(a, lock))), 1_500);
   });
 
-  it('is followed after one ttl if its token ends in mid-handover, although a new server begins meanwhile', async () => {
+  it('is replaced after one TTL if its token expires during the handover, even if a new server starts', async () => {
     const { world, time, a } = new ServerWorld();
     const first = world.serve('first');
     await world.serveFor('second', 5_000);
     await time.settled(Promise.all(LOCKS.map((lock) => world.passOn(acquire(a, lock)))));
-    // It leaves the group, and can write nothing after that.
+    // The server can leave the group, but all its other requests are rejected.
     const isRefused = (request: SentRequest): boolean =>
       on('first')(request) && request.name !== `${SERVICE}.server.members`;
     world.injectEach(isRefused, { kind: 'refuse', status: 401, reason: 'Unauthorized' });
@@ -94,7 +94,7 @@ describe('a lock server whose Pod is deleted by force', () => {
     await time.settled(Promise.all(LOCKS.map((lock) => acquire(a, lock))), 4_000);
   });
 
-  it('answers nobody when others may own its part of the locks', async () => {
+  it('stops granting locks once another server may own its partitions', async () => {
     const { world, time, connections, a, b } = new ServerWorld();
     const [first, second] = [world.serve('first'), world.serve('second')];
     connections.apart.push([a.host, first.process.host], [b.host, second.process.host]);

@@ -17,16 +17,16 @@ import {
 import type { Pipe } from '../sim/world/connections.ts';
 
 describe('a lock server', () => {
-  it('counts a client for a ttl after its last message', async () => {
+  it("keeps a client's locks for a TTL after its last message", async () => {
     const { world, time, a, b } = served();
-    // What an earlier owner may have promised is over.
+    // Wait until the TTL of any previous owner has passed.
     await time.advance(20_000);
     const held = await time.settled(acquire(a));
     world.cutOff(a);
     await world.untilNext(held, acquire(b));
   });
 
-  it('counts a client for as long as any server before has promised', async () => {
+  it("keeps a client's locks for the longest TTL that any previous owner has promised", async () => {
     const { world, time, first, a, b, held } = await occupied({ ttl: 16 });
     const next = acquire(b);
     const second = world.serve('second', { ttl: 2 });
@@ -40,19 +40,19 @@ describe('a lock server', () => {
     await world.untilNext(held, next);
   });
 
-  it('takes a client whose session is missing for alive', async () => {
+  it('does not treat a client as dead because its session is missing', async () => {
     const { world, a, held, next } = await awaited(1_000);
     world.cutOff(a);
-    // Otherwise it learns at once that its session is gone.
+    // Cut the client off from the API server too, or it would notice the deletion immediately.
     a.host.cut = true;
     world.breakAll(a);
     deleteSessions(world, a);
     await world.untilNext(held, next);
   });
 
-  it('grants nothing after a crash while clients of the last owner may hold locks', async () => {
+  it('does not grant a lock after a crash while a client of the previous owner may hold it', async () => {
     const { world, time, first, a, b } = served();
-    // The partition was handed over before, without any client.
+    // First hand the partition over while it has no clients.
     await time.advance(3_000);
     const second = await world.serveFor('second', 3_000);
     first.handOver();
@@ -81,7 +81,7 @@ describe('a lock server', () => {
     await world.untilNext(held, next);
   });
 
-  it('waits after a handover for those who hold locks', async () => {
+  it('waits for the holders to report after a handover', async () => {
     const { world, first, a, held, next } = await awaited(500);
     world.cutOff(a);
     await world.serveFor('second', 500);
@@ -89,7 +89,7 @@ describe('a lock server', () => {
     await world.untilNext(held, next);
   });
 
-  it('frees what a client leaves out when it says hello', async () => {
+  it("frees the holds that a client's hello omits", async () => {
     const { world, time, connections, a, held, next } = await awaited(500);
     world.cutOff(a);
     world.breakAll(a);
@@ -99,7 +99,7 @@ describe('a lock server', () => {
     await time.settled(next, 5_000);
   });
 
-  it('repeats a grant that its client has not heard of', async () => {
+  it('resends a grant that the client has not received', async () => {
     const { world, time, connections, b, held, next } = await awaited(500);
     world.cutOff(b);
     await time.settled(held.release());
@@ -108,7 +108,7 @@ describe('a lock server', () => {
     await time.settled(next, 5_000);
   });
 
-  it('grants nothing while it writes down for the next one who has which lock', async () => {
+  it('grants no lock while it writes the client list for a handover', async () => {
     const { world, time, first, a, b } = served();
     await world.passOn(acquire(a));
     await world.serveFor('second', 1_500);
@@ -126,7 +126,7 @@ describe('a lock server', () => {
   it.each([
     ['is released before its waiter has found the next owner', 100],
     ['is released after that', 2_000],
-  ])('lets no newcomer overtake after a handover when the lock %s', async (_, heldFor) => {
+  ])('keeps the queue order across a handover if the lock %s', async (_, heldFor) => {
     const { world, time, connections, first, b, held } = await occupied();
     const order: string[] = [];
     const take = async (process: VirtualProcess): Promise<void> => {
@@ -148,7 +148,7 @@ describe('a lock server', () => {
     expect(order).toEqual(['b', 'late']);
   });
 
-  it('reads nothing from a connection that its client has replaced', async () => {
+  it('ignores messages on a connection that the client has replaced', async () => {
     const { time, connections, a, b } = served();
     await time.advance(3_000);
     const other = acquire(a, 'other');
@@ -157,7 +157,7 @@ describe('a lock server', () => {
         return near.way.some((it) => it.kind === 'text' && it.text.includes('hello'));
       });
     await time.runUntil(() => hello() !== undefined, 5_000);
-    // Its first hello, which names only one lock, arrives when it has connected again and holds another.
+    // Delay the first hello, which lists only one lock, until the client has reconnected and holds a second lock.
     hello()?.hold(8_000);
     await time.settled(other, 7_000);
     const held = await time.settled(acquire(a));
@@ -168,7 +168,7 @@ describe('a lock server', () => {
     expect(isNext).toBe(false);
   });
 
-  it('grants later fences than the last one, whose clock was ahead', async () => {
+  it('grants higher fencing tokens than a previous owner whose clock was ahead', async () => {
     const { world, time, first, b, held } = await occupied({ skew: 3_600_000 });
     await time.settled(held.release());
     await world.serveFor('second', 3_000);
@@ -177,7 +177,7 @@ describe('a lock server', () => {
     expect((await time.settled(acquire(b))).fence).toBeGreaterThan(held.fence);
   });
 
-  it('gives a writer that only reads from now on a later fence', async () => {
+  it('grants a higher fencing token on a downgrade', async () => {
     const { time, a } = served();
     const both = a.server(SERVICE).readWriteLock('table');
     const writing = await time.settled(both.write.acquire());
@@ -187,9 +187,9 @@ describe('a lock server', () => {
 });
 
 describe('a client of lock servers', () => {
-  it('relies on an answer from when it asked', async () => {
+  it('measures validity from when it sent a request, not from the response', async () => {
     const { world, connections, time } = new ServerWorld();
-    // Clocks that are off use up the rest of the ttl.
+    // The clock drift uses up the safety margin.
     world.serve('server', { rate: 1.1 });
     const [a, b] = [world.client('a', { rate: 0.9 }), world.client('b')];
     const held = await time.settled(acquire(a));
@@ -204,7 +204,7 @@ describe('a client of lock servers', () => {
     await world.untilNext(held, next);
   });
 
-  it('relies on answers of no other server than the one that has the lock', async () => {
+  it("extends a hold's validity only by responses from the partition's owner", async () => {
     const { world, time, connections, first, a } = served();
     const second = await world.serveFor('second', 20_000);
     const held = await time.settled(acquire(a));
@@ -212,34 +212,34 @@ describe('a client of lock servers', () => {
     const session = must(world.store.peek(shard)).spec?.holderIdentity ?? '';
     const { process } = session.startsWith('first') ? first : second;
     connections.apart.push([a.host, process.host]);
-    // 80 % of what its own server has promised.
+    // Validity is 80 % of the TTL that the partition's owner has promised.
     await time.advance(12_000);
     expect(held.valid).toBe(false);
   });
 
-  it('has lost for good what no server has confirmed in time', async () => {
+  it('does not regain an expired hold after it reconnects', async () => {
     const { world, time, connections, a, held } = await occupied();
     await time.advance(1_000);
     world.cutOff(a);
-    // The server still counts it.
+    // The hold expires at the client while the server still has it.
     await time.runUntil(() => !held.valid, 12_000);
     connections.cutOff.clear();
     await time.advance(5_000);
     expect(held.valid).toBe(false);
   });
 
-  it('relies on nothing without its session', async () => {
-    // It counts clients for longer than their sessions live without a renewal.
+  it("loses its holds when its session expires, even if the server's TTL is longer", async () => {
+    // The server's TTL is longer than the TTL of the client's session.
     const { world, time, a, held, next } = await awaited(500, { ttl: 600 });
     a.host.pause();
     await time.advance(900_000);
-    // As another process does that has seen no renewal for a ttl.
+    // Revoke the session, as another process would after a TTL without a renewal.
     world.blank(a);
     world.breakAll(a);
     await world.untilNext(held, next);
   });
 
-  it('keeps a lock until the work under it has ended when it closes', async () => {
+  it('keeps a lock during close() until the work under it has ended', async () => {
     const { world, time, a, b } = served();
     let hasEnded = false;
     const working = a
@@ -254,7 +254,7 @@ describe('a client of lock servers', () => {
     await time.settled(Promise.all([working, closing]));
   });
 
-  it('notices at once that somebody has revoked its session', async () => {
+  it('notices immediately that its session was revoked', async () => {
     const { world, time, a, held } = await occupied();
     await time.advance(60_000);
     world.blank(a);
@@ -263,13 +263,13 @@ describe('a client of lock servers', () => {
     expect((await time.settled(acquire(a))).valid).toBe(true);
   });
 
-  it('knows without a timer that nobody has confirmed its locks in time', async () => {
+  it('treats a hold as expired even if its timers have not fired', async () => {
     const { world, a, b, held } = await occupied();
     a.host.pause();
     await world.untilNext(held, acquire(b));
   });
 
-  it('is told that a lock was taken from it while it was away', async () => {
+  it('learns on reconnect that its lock was taken by force', async () => {
     const { world, time, connections, first, a, b, held } = await occupied();
     await world.serveFor('second', 1_000);
     first.handOver();
@@ -283,11 +283,11 @@ describe('a client of lock servers', () => {
     expect(held.valid).toBe(false);
   });
 
-  it('is given no lock that was taken away before it had learnt of it', async () => {
+  it('ignores a grant that was taken back while the client was paused', async () => {
     const { world, time, a, b, c, held: first, next: waiting } = await awaited(5_000);
     const next = acquire(c);
     await time.advance(1_000);
-    // What was answered before counts no more when it goes on, and the server has not forgotten it yet.
+    // Pause the client until its validity has ended, but not so long that the server forgets it.
     b.host.pause();
     await time.settled(first.release());
     await take(world, a);
@@ -302,14 +302,14 @@ describe('a client of lock servers', () => {
     await time.settled(waiting);
   });
 
-  it('is given no lock by a server that has handed over since', async () => {
+  it('ignores a delayed grant from a server that has handed the partition over', async () => {
     const { world, time, connections, first, a, b, held, next: waiting } = await awaited(100);
     const next = acquire(world.client('c'));
     await world.serveFor('second', 1_500);
     const late = connections.openOf(b.host).find((it) => it.isOf(first.process.host));
     late?.hold(2_000);
     await time.settled(held.release());
-    // From the client that has not heard of its grant.
+    // Take the lock from the client that has not received its grant yet.
     await take(world, a);
     const its = await time.settled(next);
     first.handOver();
@@ -322,7 +322,7 @@ describe('a client of lock servers', () => {
   });
 });
 
-/** Somebody takes the lock by force, as `leasehold release` does. */
+/** Takes the lock by force, as `leasehold release` does. */
 async function take({ time }: ServerWorld, by: VirtualProcess): Promise<void> {
   const name = LOCK;
   const locks = by.server(SERVICE);

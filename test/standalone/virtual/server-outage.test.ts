@@ -3,9 +3,9 @@ import { ServerWorld, acquire } from './world/lock-servers.ts';
 
 const locks = Array.from({ length: 64 }, (_, number) => `order-${String(number)}`);
 
-// Clients say every 2.5 s that they live.
+// Clients send a heartbeat every 2.5 s.
 it.each([0, 500, 1_000, 1_500, 2_000])(
-  'no lock is lost when all servers die without proof and others start 4 s later, %i ms after a heartbeat',
+  'no lock is lost if all servers crash undetected %i ms after a heartbeat, and new ones start 4 s later',
   async (later) => {
     const { world, time } = new ServerWorld();
     const old = ['a', 'b', 'c'].map((name) => world.serve(name));

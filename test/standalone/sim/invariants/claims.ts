@@ -1,64 +1,63 @@
 import { Violation } from './violation.ts';
 
-/** A right that somebody was granted: to hold a lock, or to lead. */
+/** One grant of a lock, or of the leadership of an election. */
 export interface Claim {
-  /** Of the lock or election. */
+  /** The name of the lock or election. */
   readonly name: string;
   readonly who: string;
   readonly fence: bigint;
-  /** Whether its process relies on it at this moment of true time; asking changes nothing. */
+  /** Whether the process relies on the grant at this moment of simulated time. Has no side effects. */
   isRelied(): boolean;
-  /** Beside which others it may hold; alone if undefined. */
+  /** How the grant may be shared with other holders; exclusive if undefined. */
   readonly beside?: Company;
-  /** Taken away by a person: until its process learns of that, only the fence protects. */
+  /** Whether a manual action took the grant away. Until the process notices, only the fencing token protects. */
   readonly isStolen: boolean;
-  /** Counts as stolen only because a restore of etcd has brought its session back. */
+  /** Whether the grant counts as stolen only because an etcd restore has revived its session. */
   readonly isRevived?: boolean;
   /**
-   * Granted on what a person had taken away and a late request has brought back: others may have been granted
-   * it between, with higher fences.
+   * Whether the entry was removed by hand and then restored by a delayed request. Other processes may have been granted
+   * the lock in between, with higher fences.
    */
   readonly isBroughtBack?: boolean;
 }
 
-/** Those who may hold at the same time. */
+/** The mode of a grant that may be held together with others. */
 interface Company {
   readonly mode: 'shared' | 'permit';
-  /** Of permits: its own, and how many there are in all. */
+  /** For a semaphore: the permits that this grant takes, and the total number. */
   readonly weight: number;
   readonly limit: number;
 }
 
-/** Those who were granted last: one, or a company. */
+/** The most recent holders of a lock: one exclusive holder, or a group that shares it. */
 interface Standing {
-  /** Who was the last of them. */
+  /** The last of these holders. */
   who: string;
-  /** Which mode they have; undefined of one that is alone. */
+  /** The mode that the holders share; undefined for an exclusive holder. */
   readonly mode: Company['mode'] | undefined;
-  /** Those grants, until they have ended. */
+  /** The grants of these holders that have not ended. */
   readonly newest: Set<Claim>;
-  /** The highest, and that of all who were before them. */
+  /** `fence` is the highest fence of these holders, and `floor` the highest of all earlier ones. */
   fence: bigint;
   floor: bigint;
   readonly count: number;
 }
 
 /**
- * No two claims of one name at the same time, and fences that strictly grow. What was granted earlier
- * may never be relied on again once somebody else was granted the same: so it is enough to look at
- * claims that have been followed.
+ * Checks mutual exclusion, and that fences strictly increase. A grant must never be relied on after a conflicting later
+ * grant, so it is enough to check the grants that have been superseded.
  */
 export class Claims {
   readonly #standing = new Map<string, Standing>();
   readonly #followed = new Set<Claim>();
-  /** Those that a person has taken away, be it for a while. */
+  /** Grants that a manual action has taken away, even if only temporarily. */
   readonly #taken = new WeakSet<Claim>();
   readonly #orders = new WeakMap<Claim, number>();
-  /** How many restores of etcd had been digested when it was granted. */
+  /** For each grant: how many etcd restores had completed their grace period when it was made. */
   readonly #eras = new WeakMap<Claim, number>();
-  /** Since when somebody is known to rely on what a person took away. */
+  /** For each stolen grant: since when its process has been seen to still rely on it. */
   readonly #unaware = new Map<Claim, number>();
-  /** How many restores of etcd are not digested yet: until then two may hold. */
+  /** Number of etcd restores whose grace period has not ended. Until then, two holders are allowed. */
   #restores = 0;
   #era = 0;
   grants = 0;
@@ -72,7 +71,7 @@ export class Claims {
     const joins = last !== undefined && mode !== undefined && last.mode === mode;
     const count = (last?.count ?? 0) + (joins ? 0 : 1);
     this.#eras.set(claim, this.#era);
-    // Taken away before its process has learnt of the grant: others may have been granted it since.
+    // The grant was stolen before its process learned of it, so the lock may have later grants already.
     if (claim.isStolen) {
       this.#followed.add(claim);
       this.#taken.add(claim);
@@ -84,7 +83,7 @@ export class Claims {
       const before = `${String(highest)} of ${last.who}`;
       throw new Violation('fence', `${name}: ${String(fence)} of ${who} after ${before}`);
     }
-    // Granted before a restore and learnt of after it, a fence is higher than those that follow.
+    // A grant made before a restore but reported after it has a higher fence than the grants that follow.
     const own = claim.isBroughtBack && last && last.fence > fence ? last.fence : fence;
     const least = this.#restores > 0 ? -1n : own;
     if (joins) {
@@ -99,7 +98,7 @@ export class Claims {
     this.check();
   }
 
-  /** Given up, or known to be lost. */
+  /** Called when the grant is released, or its process knows that it is lost. */
   ended(claim: Claim): void {
     this.#followed.delete(claim);
     this.#unaware.delete(claim);
@@ -107,9 +106,9 @@ export class Claims {
   }
 
   /**
-   * Its process has asked whether it still stands, and was told so.
+   * Called when the process has found its grant valid and works under it.
    *
-   * @throws Violation `overlap` when somebody was granted the same since then
+   * @throws Violation `overlap` if there was a later conflicting grant
    */
   used(claim: Claim): void {
     if (this.#restores > 0 || claim.isStolen) return;
@@ -119,25 +118,28 @@ export class Claims {
     throw new Violation('overlap', `${claim.name}: ${claim.who} works, after ${last.who}`);
   }
 
-  /** Which grant of its name it is: 1 for the first. Undefined for one that was taken away, be it for a while. */
+  /** The sequence number of the grant for its lock, from 1. Undefined if the grant was ever stolen. */
   orderOf(claim: Claim): number | undefined {
     return claim.isBroughtBack || this.#taken.has(claim) ? undefined : this.#orders.get(claim);
   }
 
-  /** Granted before a restore of etcd had been digested: its fence may be higher than those that follow. */
+  /**
+   * Whether the grant predates the end of an etcd restore's grace period, so that its fence may be higher than later
+   * ones.
+   */
   isForgiven(claim: Claim): boolean {
     return this.#restores > 0 || this.#eras.get(claim) !== this.#era;
   }
 
-  /** Whether anybody relies on the name at this moment. */
+  /** Whether any process relies on a grant of this lock or election at this moment. */
   isRelied(name: string): boolean {
     return [...(this.#standing.get(name)?.newest ?? [])].some((claim) => claim.isRelied());
   }
 
   /**
-   * etcd has been restored: two may hold, and fences may fall back.
+   * Starts the grace period of an etcd restore, in which two holders and decreasing fences are allowed.
    *
-   * @returns to be called when that has to be over
+   * @returns a function that ends the grace period
    */
   forgive(): () => void {
     this.#restores += 1;
@@ -152,10 +154,10 @@ export class Claims {
   }
 
   /**
-   * Looks, once in a while, for those who have not noticed that a person took away what they hold.
+   * Periodic check that processes notice when their grant was stolen.
    *
-   * @param since - the moment from which on it counts
-   * @throws Violation `steal-unnoticed` when somebody has not for longer than `most`
+   * @param since - time before this moment is not counted
+   * @throws Violation `steal-unnoticed` if a process has not noticed for longer than `maxMs`
    */
   look(now: number, since: number, most: number): void {
     const newest = [...this.#standing.values()].flatMap((standing) => [...standing.newest]);
@@ -174,8 +176,8 @@ export class Claims {
   }
 
   /**
-   * Whether what a person took from it is its own again, by a request that came late, as nobody has it: then
-   * it is as one that was granted last.
+   * Whether a delayed request has restored a stolen grant while the lock had no other holder. If so, the grant becomes
+   * the most recent one.
    */
   #isBack(claim: Claim): boolean {
     if (!this.#taken.has(claim)) return false;
@@ -210,7 +212,10 @@ export class Claims {
   }
 }
 
-/** What was taken away by a person is not there any more, whoever relies on it. */
+/**
+ * Checks that the holders do not exceed the number of permits. Stolen grants do not count, even if they are still
+ * relied on.
+ */
 function checkPermits(name: string, claims: readonly Claim[]): void {
   const relied = claims.filter((claim) => !claim.isStolen && claim.isRelied());
   const sum = relied.reduce((total, { beside }) => total + (beside?.weight ?? 0), 0);

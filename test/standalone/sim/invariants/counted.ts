@@ -1,18 +1,18 @@
 import { Violation } from './violation.ts';
 
 interface Account {
-  /** By how much it has changed the counter, as etcd knows. */
+  /** The amount that the process has added to the counter, according to etcd. */
   written: number;
-  /** How much of that it was told of. */
+  /** The amount for which the process received a success response. */
   acknowledged: number;
-  /** How much may have been added besides. */
+  /** The amount whose outcome is unknown to the process. */
   possible: number;
 }
 
 /**
- * What may be true of a counter, by what its users were told. Every change of it adds something: an
- * acknowledged one has a stretch of the number line to itself, and each process has written what it was told
- * of, and no more than what it does not know of besides.
+ * Checks that each addition to a counter is applied exactly once. The ranges of acknowledged additions must not
+ * overlap, and each process must have written at least its acknowledged amount, and at most that plus its amount with
+ * unknown outcome.
  */
 export class Counted {
   readonly #name: string;
@@ -23,13 +23,13 @@ export class Counted {
     this.#name = name;
   }
 
-  /** Somebody was told that it brought the counter from one value to the other. */
+  /** Records an acknowledged addition that changed the counter from `from` to `to`. */
   acknowledged(from: number, to: number, who: string): void {
     this.#stretches.push({ from, to, who });
     this.#accountOf(who).acknowledged += to - from;
   }
 
-  /** So much may have been added, or not. */
+  /** Records an addition whose outcome is unknown. */
   unknown(n: number, who: string): void {
     this.#accountOf(who).possible += n;
   }

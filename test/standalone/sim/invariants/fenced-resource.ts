@@ -1,12 +1,12 @@
 import { Violation } from './violation.ts';
 
-/** What a lock protects, and what checks its fencing tokens: a row in a database, say. */
+/** A resource that is protected by a lock and checks fencing tokens, such as a database row. */
 export class FencedResource {
   readonly #name: string;
   #fence = -1n;
   #order: number | undefined = 0;
   accepted = 0;
-  /** Of writers that had been followed by another. */
+  /** Number of writes that were rejected because a later holder had already written. */
   refused = 0;
 
   constructor(name: string) {
@@ -14,10 +14,10 @@ export class FencedResource {
   }
 
   /**
-   * A write arrives.
+   * Applies a write, and checks that the fencing token gave the correct decision.
    *
-   * @param order - which grant of the lock it comes from, which the resource does not know; undefined if
-   * only the fence can tell
+   * @param order - the true sequence number of the writer's grant, which a real resource would not know; undefined if
+   *   only the fence can decide
    * @throws Violation `stale-write`
    */
   write(fence: bigint, order: number | undefined): void {

@@ -1,6 +1,6 @@
 import { Violation } from './violation.ts';
 
-/** More than people who try again and again come to, and a fraction of what a loop without a pause sends. */
+/** Higher than the rate of legitimate retries, and far lower than that of a loop without backoff. */
 const MOST = 150;
 const WITHIN_MS = 5_000;
 
@@ -9,14 +9,14 @@ interface Series {
   count: number;
 }
 
-/** Whoever gets nowhere pauses: requests that change nothing are not sent without end. */
+/** Detects hot loops: a process must back off instead of endlessly sending requests that change nothing. */
 export class FutileRequests {
   readonly #series = new Map<string, Series>();
 
   /**
-   * A request has changed nothing.
+   * Records a request that changed nothing.
    *
-   * @param what - who has sent it, and of which kind it is
+   * @param what - identifies the process and the kind of request
    * @throws Violation `requests`
    */
   sent(what: string, now: number): void {

@@ -2,8 +2,8 @@ import type { Claim, Claims } from './claims.ts';
 import { Violation } from './violation.ts';
 
 /**
- * Work that stops within the safety margin never overlaps the next holder. {@link Claims} judges only the time in which
- * a hold is valid; this also covers the time after it, in which the work reacts to the abort signal.
+ * Checks that work that stops within the safety margin never overlaps the next holder. {@link Claims} checks only the
+ * time in which a hold is valid; this also covers the time after it, in which the work reacts to the abort signal.
  */
 export class Margins {
   readonly #claims: Claims;
@@ -39,7 +39,7 @@ export class Margins {
     this.#working.get(claim.name)?.delete(claim);
   }
 
-  /** Only the fencing token protects against people and against a restore of etcd. */
+  /** Manual actions and etcd restores are exempt: only the fencing token protects against them. */
   #isExcused(claim: Claim): boolean {
     const claims = this.#claims;
     return claim.isStolen || claims.orderOf(claim) === undefined || claims.isForgiven(claim);

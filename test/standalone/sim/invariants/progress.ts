@@ -1,22 +1,22 @@
 import { Violation } from './violation.ts';
 
 interface Wait {
-  /** Whether anybody still waits: a process that is dead, or stands still, does not. */
+  /** Whether the waiting process is running, and neither crashed nor paused. */
   isLive(): boolean;
 }
 
-/** How long a name is free, or held by nobody who knows it, while somebody waits for it. */
+/** Checks liveness: measures how long a lock has a waiter but no active holder. */
 export class Progress {
   readonly #isRelied: (name: string) => boolean;
   readonly #waits = new Map<string, Set<Wait>>();
   readonly #idleSince = new Map<string, number>();
 
-  /** @param isRelied - whether anybody holds the name, and knows it */
+  /** @param isRelied - whether any process holds the lock and knows that it does */
   constructor(isRelied: (name: string) => boolean) {
     this.#isRelied = isRelied;
   }
 
-  /** Somebody waits, until the returned function is called. */
+  /** Registers a waiter until the returned function is called. */
   waits(name: string, isLive: () => boolean): () => void {
     let waits = this.#waits.get(name);
     if (!waits) this.#waits.set(name, (waits = new Set()));
@@ -26,11 +26,11 @@ export class Progress {
   }
 
   /**
-   * Looks, once in a while.
+   * Periodic check that no lock with a waiter stays idle for too long.
    *
-   * @param since - the moment from which on it counts
-   * @returns how long the longest has been idle: milliseconds
-   * @throws Violation `stuck` when that is longer than `most`
+   * @param since - time before this moment is not counted
+   * @returns the longest current idle time, in ms
+   * @throws Violation `stuck` if that exceeds `maxMs`
    */
   look(now: number, since: number, most: number): number {
     let longest = 0;

@@ -13,21 +13,21 @@ export interface Write {
   readonly process: string | undefined;
 }
 
-/** What is true, whatever the processes know of it. */
+/** The true state of all sessions, regardless of what the processes know. */
 export interface Knowledge {
-  /** Whose session it is; undefined if its creation was never confirmed to anybody. */
+  /** The process that owns the session; undefined if its creation was never confirmed. */
   ownerOf(sessionUid: string): string | undefined;
-  /** Whether its process relies on the session at this moment. */
+  /** Whether the session's process relies on it at this moment. */
   isRelied(sessionUid: string): boolean;
-  /** Whether its process waits or holds by this entry, and may rely on that. */
+  /** Whether the entry is a current attempt of a process whose session is valid. */
   isStoodFor(entry: Entry): boolean;
 }
 
 const RECORDS = new WeakMap<Lease, LockRecord>();
 
 /**
- * What every write of a process must respect, whoever wins in the end; also of one with which a person
- * repairs. What people write by hand is not judged.
+ * Checks the invariants that every write by a process must keep, including writes by repair commands. Manual edits are
+ * not checked.
  *
  * @throws Violation
  */
@@ -61,7 +61,7 @@ function judgeRecord(
   const waiting = new Set(queue.map(({ id }) => id));
   for (const entry of added) {
     const own = before?.queue.find(({ id }) => id === entry.id);
-    // Whoever holds without having waited passes all who do.
+    // A new holder that was not in the queue has overtaken every remaining waiter.
     const passed = before?.queue.find(
       (other) => waiting.has(other.id) && (!own || isBefore(other, own)),
     );
@@ -75,7 +75,7 @@ function judgeRecord(
   }
 }
 
-/** Said anew here, and not by the function that decides it. */
+/** Deliberately reimplemented here, so that the check does not depend on the code under test. */
 function mayHoldTogether(holders: readonly Entry[], resized: LockRecord['resized']): boolean {
   const [first] = holders;
   if (!first || holders.length === 1) return true;
@@ -86,7 +86,7 @@ function mayHoldTogether(holders: readonly Entry[], resized: LockRecord['resized
   return first.mode === 'permit' && sum <= limit;
 }
 
-/** By what they saw first, and then by id. */
+/** The queue order: by `seen`, then by id. */
 function isBefore(a: Entry, b: Entry): boolean {
   const [left, right] = [a.seen ?? 0n, b.seen ?? 0n];
   return left === right ? a.id < b.id : left < right;
@@ -102,7 +102,7 @@ function judgeSession(before: Lease, { after, process }: Write, knowledge: Knowl
 function judgeElection(before: Lease | undefined, { metadata, spec }: Lease): void {
   const last = before?.spec;
   const isCounted = typeof spec?.leaseTransitions === 'number';
-  // The heartbeat of something else, which counts nothing.
+  // A Lease without `leaseTransitions` is a heartbeat, not an election.
   if (!isCounted && typeof last?.leaseTransitions !== 'number') return;
   const isAnother =
     spec?.holderIdentity !== last?.holderIdentity || spec?.acquireTime !== last?.acquireTime;
@@ -113,7 +113,7 @@ function judgeElection(before: Lease | undefined, { metadata, spec }: Lease): vo
   throw new Violation('transitions', `${metadata.name}: ${found} in place of ${String(expected)}`);
 }
 
-/** What a process wrote must have left alone all that is not of the protocol. */
+/** Checks that a write preserves all labels and annotations that do not belong to leasehold. */
 function judgeKept(before: Lease, after: Lease): void {
   for (const group of ['labels', 'annotations'] as const) {
     for (const [key, value] of Object.entries(before.metadata[group] ?? {})) {
@@ -123,7 +123,7 @@ function judgeKept(before: Lease, after: Lease): void {
   }
 }
 
-/** Of anything else there is no record. */
+/** Parses a lock record; undefined for any other Lease. */
 function recordOf(lease: Lease | undefined): LockRecord | undefined {
   const role = lease?.metadata.labels?.['leasehold.dev/role'];
   if (!lease || role !== 'lock') return undefined;
@@ -131,7 +131,7 @@ function recordOf(lease: Lease | undefined): LockRecord | undefined {
   if (known) return known;
   try {
     const record = parseRecord(lease);
-    // What one write has left is what the next one finds.
+    // Cache the result: the `after` of one write is the `before` of the next.
     if (Object.isFrozen(lease)) RECORDS.set(lease, record);
     return record;
   } catch {

@@ -4,17 +4,17 @@ interface Tries {
   /** Number of the last try. */
   number: number;
   by: string;
-  /** Undefined while it goes on, or if its process could not know that its end is stored. */
+  /** Undefined while the run is in progress, or if its end may not have been stored. */
   end: 'done' | 'failed' | undefined;
 }
 
 /**
- * The ticks of one schedule: each is begun once, or as often as a failed one may be tried again, and while nothing fails
- * none is left out. Runs outside of the schedule are begun only if somebody has asked for them.
+ * Checks the ticks of one schedule. Each tick starts once, apart from allowed retries, and none is skipped while no
+ * faults are injected. Runs outside of the schedule start only after a trigger.
  */
 export class Ticks {
   readonly #name: string;
-  /** Milliseconds. */
+  /** The interval in ms. */
   readonly #every: number;
   readonly #retries: number;
   readonly #begun = new Map<number, Tries>();
@@ -28,7 +28,7 @@ export class Ticks {
     this.#retries = retries;
   }
 
-  /** Somebody triggers the job. That may have no effect. */
+  /** Records a manual trigger of the job, which may have no effect. */
   ask(): void {
     this.#asked += 1;
   }
@@ -55,14 +55,14 @@ export class Ticks {
     this.#last = tick;
   }
 
-  /** The work has ended while nothing failed, so that its end is stored. */
+  /** Records the end of a run in a fault-free period, in which the end is certain to be stored. */
   end(tick: number, end: 'done' | 'failed'): void {
     const tries = this.#begun.get(tick);
     if (tries) tries.end = end;
   }
 
   /**
-   * Nothing has failed in this time but the work.
+   * Checks a period without injected faults, in which only the work itself may have failed.
    *
    * @throws Violation `tick-missed`, `tick-given-up`
    */
@@ -71,7 +71,7 @@ export class Ticks {
     for (let tick = first; tick <= to; tick += this.#every) {
       const tries = this.#begun.get(tick);
       if (!tries) this.#violate('tick-missed', tick, 'by nobody');
-      // After more tries, the time of the tick may be up.
+      // Require only the first retry: the tick may have no time left for later ones.
       if (tries.end === 'failed' && tries.number === 1 && this.#retries > 0) {
         this.#violate('tick-given-up', tick, `by ${tries.by}`);
       }

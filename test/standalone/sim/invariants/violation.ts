@@ -1,55 +1,55 @@
-/** What must hold, each by its name. */
+/** The names of the invariants that the simulator checks. */
 export type Invariant =
-  /** Nobody relies on a lock, or leads, after somebody else was granted it. */
+  /** No process relies on a lock or on its leadership after another process was granted it. */
   | 'overlap'
   /** Work that stops within the safety margin after a loss never overlaps the next holder. */
   | 'margin'
   /** Each grant of one name has a greater fencing token than all before it. */
   | 'fence'
-  /** A resource that checks fences accepts no writer after one that was granted later, and no other is refused. */
+  /** A resource that checks fences rejects exactly the writes that arrive after a write of a later holder. */
   | 'stale-write'
-  /** A record names one holder. */
+  /** A record never contains holders that exclude each other. */
   | 'two-holders'
-  /** Who is granted was first in the queue of those who stay in it. */
+  /** A lock is granted to the first of the waiters that remain in the queue. */
   | 'queue-order'
-  /** Nobody removes an entry that a living process stands for. */
+  /** No process removes a current entry of another live process. */
   | 'dropped'
-  /** Nobody revokes a session on which its process still relies. */
+  /** No process revokes a session on which its owner still relies. */
   | 'revoked'
-  /** What others have put on a Lease is kept. */
+  /** Third-party labels and annotations on a Lease are preserved. */
   | 'kept'
   /** An entry names a session whose creation was confirmed to its process. */
   | 'unconfirmed'
-  /** An election counts each change of its leader, once. */
+  /** An election counts each change of leader exactly once. */
   | 'transitions'
-  /** Nobody loses a lock of a server while nothing fails. */
+  /** No hold on a lock server is lost while no faults are injected. */
   | 'lost'
-  /** Whoever waits is served once nothing fails any more. */
+  /** Every waiter is served once the faults have stopped. */
   | 'stuck'
-  /** Nothing ends for ever as an API server refuses for a while, after its start. */
+  /** No operation fails permanently because a restarted API server briefly responds with 403. */
   | 'gave-up'
-  /** Whose lock was taken by hand learns of it. */
+  /** A holder notices when its lock is taken by hand. */
   | 'steal-unnoticed'
-  /** Nobody waits for a ttl for what ends in order. */
+  /** A graceful shutdown never makes other processes wait for a TTL. */
   | 'slow-recovery'
-  /** No tick of a schedule is begun twice, nor one after a later one. */
+  /** No tick of a schedule starts twice, or after a later tick. */
   | 'tick-twice'
-  /** While nothing fails no tick is left out. */
+  /** No tick is skipped while no faults are injected. */
   | 'tick-missed'
   | 'tick-unasked'
   | 'tick-given-up'
-  /** What is added to a counter, and counted down from a latch, is counted once. */
+  /** Each addition to a counter, and each countdown of a latch, is applied exactly once. */
   | 'counted-once'
-  /** Nobody passes a latch or a barrier before what it waits for has come about. */
+  /** No process passes a latch before it is open, or a barrier before all parties have arrived. */
   | 'passed-early'
-  /** Nobody counts as arrived at a barrier who has given up. */
+  /** A party that has given up does not count as arrived at a barrier. */
   | 'arrived-late'
-  /** Whoever gets nowhere pauses before it asks again. */
+  /** A process backs off between requests that make no progress. */
   | 'requests'
-  /** After its end a process leaves no Lease, no watch and no timer. */
+  /** A closed client leaves no Lease, watch or timer behind. */
   | 'left-behind';
 
-/** Something that must hold does not. */
+/** Thrown when an invariant is violated. */
 export class Violation extends Error {
   override readonly name = 'Violation';
   readonly invariant: Invariant;

@@ -5,19 +5,19 @@ import { OnCall } from './on-call.ts';
 import { Notebook, superviseEnd } from './supervisor.ts';
 
 export interface ArrivalOptions {
-  /** Seconds: each process has one of them as its ttl. */
+  /** The session TTLs in seconds; each process gets one of them at random. */
   readonly ttls: readonly number[];
-  /** How often the parent of a process is a supervisor; never if undefined. */
+  /** The probability that a process runs under a supervisor; 0 by default. */
   readonly supervised?: number;
-  /** How often people help where it is none. */
+  /** The probability that an administrator revokes the sessions of a crashed process without a supervisor. */
   readonly mended?: number;
-  /** Whether clocks are fast or slow by 0.1 to 10 %, and off by minutes. */
+  /** Whether clocks drift by 0.1 to 10 % and are off by minutes. */
   readonly isSkewed?: boolean;
-  /** The milliseconds after which a session that nobody needs ends; a minute if undefined. */
+  /** The idle timeout of sessions in ms; one minute by default. */
   readonly restAfter?: number | undefined;
 }
 
-/** Processes that come one after the other, each connected to one of the API servers. */
+/** Starts new simulated processes, each connected to a random API server. */
 export class Arrivals {
   readonly #world: World;
   readonly #dice: Dice;
@@ -49,7 +49,7 @@ export class Arrivals {
     return process;
   }
 
-  /** What its parent does when it has died, or people do. */
+  /** Cleans up after a crashed process, as its supervisor or an administrator would. */
   help(victim: VirtualProcess): void {
     const notebook = this.#notebooks.get(victim);
     const help = notebook
@@ -72,10 +72,9 @@ export class Arrivals {
 }
 
 /**
- * Rolling updates, until the returned function is called: a new member enters, and then the oldest one is stopped, and
- * closes.
+ * Runs rolling updates until the returned function is called: a new member starts, and then the oldest one shuts down.
  *
- * @param pause - the least and the most between two of them: milliseconds
+ * @param pause - the minimum and maximum time between two updates, in ms
  */
 export function rollOut(
   world: World,

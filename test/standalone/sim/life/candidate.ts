@@ -4,7 +4,7 @@ import { work, type Actor } from './work.ts';
 const TIMES = { leaseDuration: '6s', renewDeadline: '4s', retryPeriod: '1s' } as const;
 const EXPECTED = ['REENTRANT', 'CLOSED', 'ABORTED'] as const;
 
-/** Stands for election, leads, and resigns or transfers, until told to stop. */
+/** Repeatedly campaigns, leads, and then resigns or transfers the leadership, until it is stopped. */
 export async function standForElection(
   actor: Actor,
   name: string,
@@ -17,7 +17,7 @@ export async function standForElection(
       const term = await process.lead(election);
       world.operations += 1;
       await work(actor, term, dice.mostlyShort(30_000));
-      // Asked to resign: the work has ended.
+      // A leader that was asked to resign does so now that its work has ended.
       if (term.signal.aborted || dice.chance(0.6)) await term.resign();
       else await term.transfer(dice.pick(world.processes)?.name ?? '');
     } catch (error) {

@@ -1,9 +1,9 @@
 import type { World } from '../world/world.ts';
 
 /**
- * Somebody edits the labels of a Lease in a loop, until the returned function is called.
+ * Edits the labels of a Lease in a loop, until the returned function is called.
  *
- * @param pause - the milliseconds until the next edit
+ * @param pause - returns the delay until the next edit, in ms
  */
 export function editInLoop(world: World, lease: string, pause: () => number): () => void {
   let edits = 0;

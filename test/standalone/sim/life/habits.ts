@@ -4,13 +4,15 @@ import type { AcquireOptions } from '../../../../src/primitives/lock/lock.ts';
 import type { Dice } from '../world/dice.ts';
 import type { Actor } from './work.ts';
 
-/** How the workers of one run go about locks. */
+/** The randomized pattern in which workers use locks. */
 export interface Habits {
   readonly locks: readonly string[];
-  /** The most that they think, and hold: milliseconds. */
+  /** The maximum time between two acquisitions, and the maximum hold time, in ms. */
   readonly think: number;
   readonly hold: number;
-  /** How often they try, wait with a time-out, and give up: the rest waits for ever. */
+  /**
+   * The probabilities of `tryAcquire`, of a wait with a timeout, and of a canceled wait. All other waits are unlimited.
+   */
   readonly tries: number;
   readonly timeouts: number;
   readonly cancels: number;
@@ -43,12 +45,12 @@ const EXPECTED = [
   'EXPIRED',
 ] as const;
 
-/** What goes wrong with a lock while everything fails is no mistake. */
+/** Ignores the errors that are expected under injected faults, and rethrows all others. */
 export function tolerate(error: unknown): void {
   if (!EXPECTED.some((code) => isLeaseholdError(error, code))) throw error;
 }
 
-/** Takes a lock in one of the ways that it has. */
+/** Acquires a lock in a randomly chosen way: try, timeout, cancellation or unlimited wait. */
 export function takeSomehow(
   { process, dice }: Actor,
   { tries, timeouts, cancels, hold }: Habits,

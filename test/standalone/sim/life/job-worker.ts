@@ -4,16 +4,16 @@ import type { Claim } from '../invariants/claims.ts';
 import type { Ticks } from '../invariants/ticks.ts';
 import { send, sleep, type Actor } from './work.ts';
 
-/** A job as one of several processes does it. */
+/** A scheduled job that several processes run. */
 export interface Duty {
   readonly name: string;
   readonly options: OnceOptions;
   readonly ticks: Ticks;
-  /** Whether work is to be short and to end well. */
+  /** Whether faults have stopped. The work is then kept short, and respects its validity. */
   readonly isCalm: () => boolean;
 }
 
-/** Runs the job until the process is closed. The work writes to what checks its fence. */
+/** Runs the job until the process is closed. The work writes to a resource that checks fencing tokens. */
 export function doJob(actor: Actor, { name, options, ticks, isCalm }: Duty): Promise<void> {
   const { world, process } = actor;
   const work = async (run: ScheduledRun): Promise<void> => {
@@ -46,7 +46,7 @@ export function doJob(actor: Actor, { name, options, ticks, isCalm }: Duty): Pro
   return process.schedules.job(name, options).run(work);
 }
 
-/** Looks whether its run still stands, and then writes. */
+/** The job's work: repeatedly checks that the run is still valid, and then writes. */
 async function write(
   actor: Actor,
   run: ScheduledRun,

@@ -7,7 +7,7 @@ import type { World } from '../world/world.ts';
 export interface Pod {
   readonly name: string;
   readonly uid: string;
-  /** Milliseconds. */
+  /** The offset of the node's clock, in ms. */
   readonly skew: number;
 }
 
@@ -18,7 +18,7 @@ export interface Run {
   readonly startedAt: string;
 }
 
-/** How a run has ended, as the runtime tells it. */
+/** The state of a terminated container, as the container runtime reports it. */
 export interface Ended {
   readonly terminated: object;
 }
@@ -26,7 +26,7 @@ export interface Ended {
 export const CONTAINER = 'main';
 const PODS = '/api/v1/namespaces/default/pods';
 
-/** The kubelets of all nodes: they know when a container has begun and ended, and tell it later. */
+/** Simulates the kubelets of all nodes, which report container starts and terminations with a delay. */
 export class Kubelet {
   readonly #world: World;
   readonly #admin: DirectRequests;
@@ -50,7 +50,7 @@ export class Kubelet {
     return { name, uid: created.body.metadata.uid, skew };
   }
 
-  /** The container runs, again if there was an earlier run. */
+  /** Reports that the container has started, or restarted if `before` is set. */
   async began(pod: Pod, before: Ended | undefined): Promise<Run> {
     this.#runs += 1;
     const run = { id: `containerd://${String(this.#runs)}`, startedAt: this.#clockOf(pod) };
@@ -62,7 +62,7 @@ export class Kubelet {
     return run;
   }
 
-  /** The process of this run has ended, at this moment; told when the kubelet comes to it. */
+  /** Records that the container has terminated now, and reports it after a delay. */
   async ended(pod: Pod, { id, startedAt }: Run, toldAfter: number): Promise<Ended> {
     const finishedAt = this.#clockOf(pod);
     const terminated = { containerID: id, exitCode: 137, reason: 'Error', startedAt, finishedAt };
@@ -71,13 +71,13 @@ export class Kubelet {
     return { terminated };
   }
 
-  /** By force: the object is gone, and what runs goes on. */
+  /** Force-deletes the Pod object. Its process keeps running. */
   async remove({ name }: Pod): Promise<void> {
     const body = { gracePeriodSeconds: 0 };
     await this.#admin.request({ method: 'DELETE', path: `${PODS}/${name}`, body });
   }
 
-  /** The Pod's status says so of its container. Refused where there is no such Pod any more. */
+  /** Writes the container's state to the Pod's status. The request fails if the Pod no longer exists. */
   async #tell({ name }: Pod, state: object): Promise<void> {
     const container = { name: CONTAINER, image: 'x', imageID: 'x', ready: false, restartCount: 0 };
     await this.#admin.request({
@@ -88,7 +88,7 @@ export class Kubelet {
     });
   }
 
-  /** What the clock of the Pod's node shows, to the second. */
+  /** The current time on the Pod's node, truncated to the second. */
   #clockOf({ skew }: Pod): string {
     return new Date(wallOf(this.#world.time) + skew).toISOString().replace(/\.\d+Z$/, 'Z');
   }

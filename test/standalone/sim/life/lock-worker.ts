@@ -6,11 +6,11 @@ import { habitsOf, takeSomehow, tolerate, type Habits } from './habits.ts';
 import { read, sleep, work, type Actor } from './work.ts';
 
 interface LockHabits extends Habits {
-  /** How often they only read. */
+  /** The probability that a lock is acquired in shared mode. */
   readonly reads: number;
   /** How many permits there are, if the locks are semaphores. */
   readonly permits: number;
-  /** How often they say for how long they hold at most. */
+  /** The probability that a hold is limited by `atMost`. */
   readonly limits: number;
 }
 
@@ -23,7 +23,7 @@ export function lockHabits(
   return { ...habits, reads, permits, limits };
 }
 
-/** Takes and gives locks until told to stop. */
+/** Acquires and releases locks until it is stopped. */
 export async function workOnLocks(
   actor: Actor,
   habits: LockHabits,
@@ -69,13 +69,13 @@ function take(
   });
 }
 
-/** How the lock is wanted; undefined if alone. */
+/** Chooses the mode of the next acquisition; undefined means exclusive. */
 function askOf({ reads, permits }: LockHabits, dice: Dice): HoldSpec | undefined {
   if (permits > 0) return { mode: 'permit', weight: 1 + dice.below(permits), of: permits };
   return reads > 0 && dice.chance(reads) ? { mode: 'shared' } : undefined;
 }
 
-/** Who does not wait is told what is wrong: an API server refuses, as it has just started. */
+/** Tolerates `FORBIDDEN`: a call with limited waiting reports the 403 of an API server that has just restarted. */
 async function orRefused(taking: Promise<Held | undefined>): Promise<Held | undefined> {
   try {
     return await taking;

@@ -10,10 +10,10 @@ import { seeded } from '../../../../harness/util/random.ts';
 import type { World } from '../world/world.ts';
 import { CONTAINER, Kubelet, type Pod } from './kubelet.ts';
 
-/** How long a queue may stand still before it is told: ttl. */
+/** After how many TTLs without progress the operator reports a queue as stuck. */
 const STUCK_AFTER = 20;
 
-/** A few Pods, their kubelets, and an operator that hears of them: all that a scene of it needs. */
+/** A small cluster with Pods, their kubelets, and an operator that watches them. */
 export class Node {
   readonly kubelet: Kubelet;
   readonly #world: World;
@@ -28,9 +28,10 @@ export class Node {
   }
 
   /**
-   * An operator begins to work and leads, as all that there are. What it revokes nobody may rely on.
+   * Starts an operator that acts as leader without an election, and checks that it never revokes a session that is
+   * relied on.
    *
-   * @returns to be called when it dies
+   * @returns a function that crashes the operator
    */
   operate(): () => void {
     const world = this.#world;
@@ -72,7 +73,10 @@ export class Node {
   }
 }
 
-/** An embedded API server, where there are Pods too; its Leases are judged like those of the world's own store. */
+/**
+ * Creates an embedded API server, which also stores Pods. Its Lease writes are checked like those of the simulator's
+ * own store.
+ */
 function embeddedServer(world: World, dice: Dice): ApiHandler {
   const handler = new ApiHandler({
     clock: new Host(world.time),

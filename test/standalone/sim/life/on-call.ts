@@ -16,11 +16,11 @@ import type { World } from '../world/world.ts';
 
 interface Person {
   readonly workshop: Workshop;
-  /** Says what they will take away, though it may well be alive: an attempt, or the uid of a session. */
+  /** Declares the attempt id or session uid that the administrator will remove, even if its process is alive. */
   readonly means: (target: string) => void;
 }
 
-/** Somebody who repairs by hand, with a machine of their own each time. */
+/** Simulates an administrator who runs repair commands, each in a new process. */
 export class OnCall {
   readonly #world: World;
 
@@ -28,21 +28,21 @@ export class OnCall {
     this.#world = world;
   }
 
-  /** As `leasehold revoke` does, for all sessions of a process that is known to be dead. */
+  /** Revokes all sessions of a process that is known to be dead, as `leasehold revoke` does. */
   async mend(crashed: VirtualProcess): Promise<void> {
     const { workshop } = this.#person();
     const own = this.#world.store.names().filter((name) => name.startsWith(`${crashed.name}-`));
     for (const name of own) await expected(() => this.#revoke(workshop, name));
   }
 
-  /** Ends the session of a process that may well live. */
+  /** Revokes a random session, whose process may be alive. */
   async revokeAny(dice: Dice): Promise<void> {
     const { workshop, means } = this.#person();
     const name = dice.pick(this.#world.store.withRole('session'));
     if (name !== undefined) await expected(() => this.#revoke(workshop, name, means));
   }
 
-  /** Takes a lock from whoever holds it, by force. */
+  /** Releases a random lock by force. */
   async releaseAny(dice: Dice): Promise<void> {
     const { workshop, means } = this.#person();
     const name = dice.pick(this.#world.store.withRole('lock'));
@@ -56,7 +56,7 @@ export class OnCall {
     });
   }
 
-  /** Asks whoever leads to resign. */
+  /** Asks the leader of a random election to resign. */
   async resignAny(dice: Dice): Promise<void> {
     const { workshop } = this.#person();
     const name = dice.pick(this.#world.store.withRole(undefined));
@@ -67,7 +67,7 @@ export class OnCall {
     });
   }
 
-  /** @param means - told which session it is to be, whether that is just or not */
+  /** @param declareTarget - called with the uid of the session before it is revoked */
   async #revoke(
     workshop: Workshop,
     name: string,
@@ -93,7 +93,7 @@ export class OnCall {
   }
 }
 
-/** The API server did not answer, or others edit in a loop. */
+/** Ignores leasehold errors, which are expected if the API server is unreachable or the Lease is edited in a loop. */
 async function expected(task: () => Promise<unknown>): Promise<void> {
   try {
     await task();

@@ -7,13 +7,13 @@ import type { World } from '../world/world.ts';
 import { sleep } from './work.ts';
 
 export const TTL_SECONDS = 15;
-/** The longest that work goes on after it was told to stop. */
+/** The maximum time that work takes to stop after its abort signal. */
 const MOST_STOP_MS = 1_000;
 
-/** One thing that a program does until it ends; what it throws is caught by nobody. */
+/** One task that a program runs until it exits. Its errors are not caught. */
 type Task = (program: Program) => Promise<unknown>;
 
-/** Some hold, some wait, and some do the one after the other, depending on who came first. */
+/** Depending on the start order, each task holds, waits, or alternates between both. */
 const TASKS: readonly Task[] = [
   ({ leasehold, work }) => leasehold.lock('deploy').run(work),
   async ({ leasehold, work }) => {
@@ -36,16 +36,18 @@ const TASKS: readonly Task[] = [
   ({ leasehold, pause }) =>
     leasehold.once('report', { every: '5s', atMost: '4s' }).run(() => pause(3_000)),
   ({ leasehold }) => leasehold.latch('ready', { count: 1 }).wait(),
-  // Alone there, as whoever leaves a barrier breaks it for the others.
+  // Each program has its own barrier, because a party that leaves breaks the barrier for the others.
   ({ leasehold }) => leasehold.barrier(`start of ${leasehold.identity}`, { parties: 2 }).arrive(),
 ];
 
-/** Its only task: where a wait that is over ends the process, all that it holds is left. */
+/**
+ * Runs as a program's only task, because its timeout would crash the process and leave the other tasks' locks behind.
+ */
 const hasty: Task = ({ leasehold, work }) => leasehold.lock('deploy').run(work, { timeout: '4s' });
 
 /**
- * A process that uses the client as people do, without a `catch`: Node ends it with the first rejection that
- * nobody handles.
+ * A process that uses the public client like a typical application, without a `catch`: the first unhandled rejection
+ * terminates it.
  */
 export class Program {
   readonly leasehold: Leasehold;
@@ -55,7 +57,7 @@ export class Program {
 
   constructor(world: World, name: string, dice: Dice) {
     const process = world.process(name, { ttl: TTL_SECONDS });
-    // Its sessions are not known to those who judge what it writes.
+    // Exempt this process from the write checks, because the registry does not know its sessions.
     world.registry.person(name);
     this.#world = world;
     this.#process = process;
@@ -73,7 +75,7 @@ export class Program {
     const some = dice.chance(0.2) ? [hasty] : TASKS.filter(() => dice.chance(0.3));
     const tasks = some.map((task) => task(this));
     const isDone = (): void => this.#end('has nothing left to do');
-    // Some end by themselves then, and some are ended.
+    // Some programs exit when their tasks are done; the others run until they are terminated.
     const exits = tasks.length > 0 && dice.chance(0.5);
     Promise.all(tasks).then(exits ? isDone : undefined, (error: unknown) => {
       this.#end(`ends with ${textOf(error)}`);
@@ -84,13 +86,13 @@ export class Program {
     return !this.#process.alive;
   }
 
-  /** As on SIGTERM: closes its client, and ends. */
+  /** Simulates SIGTERM: closes the client and exits. */
   terminate(): void {
     this.#world.note(this.#process.name, 'is told to end');
     void this.leasehold.close().then(() => this.#end('is closed'));
   }
 
-  /** For as long as it may, and a moment longer. */
+  /** Works until the abort signal, and then takes a moment to stop. */
   readonly work = async ({ signal }: { readonly signal: AbortSignal }): Promise<void> => {
     await firstAbort(signal);
     await this.pause(MOST_STOP_MS);

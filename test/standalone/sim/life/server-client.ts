@@ -33,7 +33,7 @@ export function clientHabits(
 
 type Mode = 'exclusive' | 'shared' | 'permit';
 
-/** Takes and gives locks of the servers until told to stop. */
+/** Acquires and releases locks of the lock servers until it is stopped. */
 export async function workOnServer(
   actor: Actor,
   habits: ClientHabits,
@@ -124,9 +124,9 @@ function take(
 }
 
 /**
- * From now on the invariants watch this hold.
+ * Registers the hold with the invariant checkers.
  *
- * @param granted - its fence before any downgrade
+ * @param granted - the hold's fence before any downgrade
  */
 function tracked(
   { world, process }: Actor,
@@ -143,7 +143,7 @@ function tracked(
     name,
     who: `${process.name} (${attempt}, ${String(held.fence)})`,
     fence: held.fence,
-    // Computed here, as the process would notice that it is asked.
+    // Computed here, because reading `held.valid` has side effects in the process.
     isRelied: () =>
       process.alive &&
       want.hold === held &&

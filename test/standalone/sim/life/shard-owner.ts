@@ -8,24 +8,24 @@ import { sleep, type Actor } from './work.ts';
 /** How long work may take to stop. */
 const MOST_STOP_MS = 3_000;
 
-/** A shard that a process owns, from its beginning until it is given up or lost; works may fail meanwhile. */
+/** One process's ownership of a shard, until it is released or lost. The work may fail and restart within it. */
 interface Ownership {
   readonly claim: Claim;
   isWorking: boolean;
 }
 
-/** Who owns which shard at this moment, as their works say. */
+/** Tracks the current owners of each shard, as reported by their work callbacks. */
 export class Floor {
   readonly #world: World;
   readonly #owners = new Map<number, Set<Ownership>>();
-  /** By the signal of their time. */
+  /** The ownerships by their abort signal, which stays the same when the work restarts. */
   readonly #bySignal = new WeakMap<AbortSignal, Ownership>();
 
   constructor(world: World) {
     this.#world = world;
   }
 
-  /** Work begins: for the first time, or again after it has failed. */
+  /** Called when the work starts, or restarts after a failure. */
   begins(process: VirtualProcess, { shard, fence, signal }: OwnedShard): Ownership {
     const known = this.#bySignal.get(signal);
     if (known) {
@@ -39,7 +39,7 @@ export class Floor {
       name,
       who: `${process.name} (${String(fence)})`,
       fence,
-      // It may be lost while the work stops, which its signal has told it to already.
+      // Check for a `lost` event: the shard may be lost after the signal has already aborted for another reason.
       isRelied: () =>
         process.alive && registry.isAttemptRelied(attempt) && !hasLost(process, attempt),
       get isStolen() {
@@ -52,19 +52,19 @@ export class Floor {
     this.#owners.set(shard, owners.add(ownership));
     this.#world.check(() => invariants.granted(claim));
     signal.addEventListener('abort', () => {
-      // Lost, or between two works: nothing relies on it any more.
+      // If the shard is lost, or no work is running, nothing relies on the ownership any more.
       if (!ownership.isWorking || isLeaseholdError(signal.reason, 'LOST')) this.over(ownership);
     });
     return ownership;
   }
 
-  /** The shard was given up, or lost. */
+  /** Called when the shard was released or lost. */
   over(ownership: Ownership): void {
     for (const owners of this.#owners.values()) owners.delete(ownership);
     this.#world.invariants.ended(ownership.claim);
   }
 
-  /** Whether somebody works on it, or will after a failure, and relies on it. */
+  /** Whether the shard has a valid owner, even if its work is about to restart after a failure. */
   isOwned(shard: number): boolean {
     return [...(this.#owners.get(shard) ?? [])].some(
       ({ claim }) => claim.isRelied() && !claim.isStolen,
@@ -72,7 +72,7 @@ export class Floor {
   }
 }
 
-/** Works on one shard until it is told to stop, watched by the invariants. */
+/** Works on one shard until its signal aborts, and reports each step to the invariant checkers. */
 export async function tendShard(
   { world, process, dice }: Actor,
   owned: OwnedShard,
@@ -82,7 +82,7 @@ export async function tendShard(
   world.operations += 1;
   if (signal.aborted) return;
   const ownership = floor.begins(process, owned);
-  // Some fail, and are run again.
+  // Some work callbacks fail, and are restarted.
   const failsAt = dice.chance(0.2) ? process.host.now() + dice.mostlyShort(5_000) : Infinity;
   try {
     while (!isAborted(signal)) {
@@ -101,12 +101,12 @@ function hasLost(process: VirtualProcess, attempt: string): boolean {
   return process.eventsOf('lost').some((event) => event.attempt === attempt);
 }
 
-/** Asked anew after an await, as the compiler takes an earlier answer for lasting. */
+/** A function, because TypeScript keeps a property narrowed across `await`. */
 function isAborted(signal: AbortSignal): boolean {
   return signal.aborted;
 }
 
-/** The process has just told of it. */
+/** Finds the attempt id in the process's latest matching `acquired` event. */
 function attemptOf(process: VirtualProcess, lock: string, fence: bigint): string {
   const told = process
     .eventsOf('acquired')

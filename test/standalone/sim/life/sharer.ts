@@ -7,16 +7,16 @@ import type { World } from '../world/world.ts';
 import { Violation } from '../invariants/violation.ts';
 import { sleep, type Actor } from './work.ts';
 
-/** What is to be expected of whoever has not the patience, or is closed. */
+/** The error codes of a caller that timed out, canceled or was closed. */
 const GIVEN_UP: readonly LeaseholdErrorCode[] = ['TIMEOUT', 'ABORTED', 'CLOSED'];
 export const COUNTER = 'counter';
-/** How often a latch has to be counted down. */
+/** The number of countdowns that open a latch. */
 export const LATCH_COUNT = 12;
 
-/** What all processes of a world have been told of what they share. */
+/** The results that all processes have received from the shared counter and latches. */
 export class Shared {
   readonly counted = new Counted(COUNTER);
-  /** Of each latch, by how much it may have been counted down, and by how much it was. */
+  /** For each latch: the number of countdowns that may have been applied, and the number that were confirmed. */
   readonly #latches = new Map<string, { possible: number; sure: number }>();
 
   latch(name: string): { possible: number; sure: number } {
@@ -26,7 +26,7 @@ export class Shared {
   }
 }
 
-/** Adds to a counter, and says what became of it. What dies on the way is unknown until then. */
+/** Adds to the counter, and records the result. If the process crashes first, the outcome stays unknown. */
 export async function addSome({ world, process, dice }: Actor, { counted }: Shared): Promise<void> {
   const counter = process.shared.counter(COUNTER);
   const n = 1 + dice.below(9);
@@ -50,7 +50,7 @@ export async function addSome({ world, process, dice }: Actor, { counted }: Shar
   if (isDone) world.operations += 1;
 }
 
-/** Unknown while it is under way and if it stays so. */
+/** Records the addition as unknown while the call is in flight, and keeps it so after `UNKNOWN_OUTCOME`. */
 async function known<T>(
   process: VirtualProcess,
   counted: Counted,
@@ -63,7 +63,7 @@ async function known<T>(
     counted.unknown(-n, process.name);
     return result;
   } catch (error) {
-    // Whoever is told so is told for sure.
+    // Any other error guarantees that the addition was not applied.
     if (!isLeaseholdError(error, 'UNKNOWN_OUTCOME')) counted.unknown(-n, process.name);
     throw error;
   }
@@ -86,7 +86,7 @@ export async function countDown(
   }
 }
 
-/** Waits for a latch, and looks whether it may be open. */
+/** Waits for a latch, and checks that it was counted down often enough to be open. */
 export async function passLatch(latch: Latch, shared: Shared): Promise<void> {
   try {
     await latch.wait();
@@ -100,7 +100,7 @@ export async function passLatch(latch: Latch, shared: Shared): Promise<void> {
   throw new Violation('passed-early', counted);
 }
 
-/** One party of a barrier, again and again; one of them begins anew where it is broken. */
+/** Repeatedly arrives at the barrier as one party. One of the parties resets the barrier when it is broken. */
 export async function meet(
   { world, process, dice }: Actor,
   barrier: Barrier,
@@ -122,10 +122,10 @@ export async function meet(
   }
 }
 
-/** What is seen of a barrier: who is on the way to it, and who was in each generation that was full. */
+/** Tracks a barrier: which parties are arriving, and which were in each completed generation. */
 export class Meetings {
   readonly #arriving = new Map<string, number>();
-  /** In doubt, or so late that it could not be waited for that its entry is gone. */
+  /** Parties whose entry may remain: their outcome is unknown, or they gave up before its removal was confirmed. */
   readonly #excused = new Set<string>();
   readonly #full: { readonly at: number; readonly members: readonly string[] }[] = [];
   readonly #world: World;
@@ -134,7 +134,7 @@ export class Meetings {
     this.#world = world;
   }
 
-  /** The code of the error, if there was one. */
+  /** Runs one arrival, and returns its error code if it fails. */
   async arriving(who: string, arrive: () => Promise<void>): Promise<string | undefined> {
     this.#arriving.set(who, (this.#arriving.get(who) ?? 0) + 1);
     const since = this.#world.time.now;
@@ -143,7 +143,7 @@ export class Meetings {
       return undefined;
     } catch (error) {
       if (!isLeaseholdError(error) || error.code === 'FORBIDDEN') throw error;
-      // Five seconds to tell the others are over.
+      // The party may have used up the five seconds that it has to remove its entry.
       const isGivenUp = [...GIVEN_UP, 'LOST'].includes(error.code);
       if (isGivenUp && this.#world.time.now - since >= 4_000) this.#excused.add(who);
       if (error.code === 'UNKNOWN_OUTCOME') this.#excused.add(who);
@@ -153,14 +153,14 @@ export class Meetings {
     }
   }
 
-  /** Somebody is in the record from now on. */
+  /** Called when a party's entry is added to the record. */
   entered(who: string): void {
     if ((this.#arriving.get(who) ?? 0) > 0 || this.#excused.has(who)) return;
     throw new Violation('arrived-late', `${who} had given up`);
   }
 
   full(members: readonly string[], parties: number): void {
-    // Of one whose entry could not be taken out, it may still be there when it comes again.
+    // A party whose old entry could not be removed may appear twice when it arrives again.
     const isTwice = members.some(
       (who, index) => members.indexOf(who) !== index && !this.#excused.has(who),
     );
@@ -170,14 +170,14 @@ export class Meetings {
     this.#full.push({ at: this.#world.time.now, members });
   }
 
-  /** @throws Violation unless all had arrived together with it since then */
+  /** @throws Violation unless the party was in a generation that completed after `since` */
   passed(who: string, since: number): void {
     const is = this.#full.some(({ at, members }) => at >= since && members.includes(who));
     if (!is) throw new Violation('passed-early', `${who} passed and not all had arrived`);
   }
 }
 
-/** What does not go wrong by itself is a mistake. */
+/** Ignores the errors that are expected under injected faults, and rethrows all others. */
 function tolerate(error: unknown): void {
   const codes: readonly string[] = [...GIVEN_UP, 'UNKNOWN_OUTCOME', 'BROKEN', 'LOST'];
   if (isLeaseholdError(error) && codes.includes(error.code)) return;

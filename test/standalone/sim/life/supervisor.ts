@@ -12,17 +12,17 @@ import { Host } from '../../../../src/testing/virtual/host.ts';
 import { SimulatedRequests } from '../world/requests.ts';
 import type { World } from '../world/world.ts';
 
-/** As long as `leasehold run` takes at most. */
+/** The same cleanup timeout as in `leasehold run`. */
 const LONGEST_RECLAIM_MS = 5_000;
 const REQUEST_DEADLINE_MS = 2_000;
 
-/** Remembers what was announced, as the file of a supervised process does. */
+/** An in-memory version of the file in which a supervised process announces its sessions and attempts. */
 export class Notebook implements Announcer {
   readonly #sessions = new Map<string, AnnouncedSession>();
   readonly #attempts = new Map<string, { session: string; lock: string }>();
   readonly terms = new Map<string, AnnouncedTerm>();
   readonly #seen = new Map<string, Lease>();
-  /** Whether there is room for the Leases, too. */
+  /** Whether the last seen Leases are stored too. */
   hasRoom = true;
 
   sessionBegan(session: AnnouncedSession): void {
@@ -72,7 +72,7 @@ export class Notebook implements Announcer {
   }
 }
 
-/** What the parent of a process does when that has died. */
+/** Runs the supervisor's cleanup after its child process has died. */
 export async function superviseEnd(world: World, name: string, notebook: Notebook): Promise<void> {
   const host = new Host(world.time);
   const requests = new SimulatedRequests(world, host, `supervisor of ${name}`);

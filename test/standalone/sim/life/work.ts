@@ -5,31 +5,31 @@ import type { Dice } from '../world/dice.ts';
 import type { VirtualProcess } from '../world/process.ts';
 import type { World } from '../world/world.ts';
 
-/** How long a write may be on its way to what the lock protects. */
+/** The maximum delay of a write on its way to the protected resource. */
 const LATEST_WRITE_MS = 20_000;
 
-/** A process with what its life depends on. */
+/** A simulated process, with its world and its source of randomness. */
 export interface Actor {
   readonly world: World;
   readonly process: VirtualProcess;
   readonly dice: Dice;
 }
 
-/** For the work of a process: by its own clock, and never if it dies. */
+/** Sleeps by the process's own clock. Never resolves if the process crashes. */
 export function sleep(process: VirtualProcess, delay: number): Promise<void> {
   return new Promise((resolve) => void process.host.schedule(delay, resolve));
 }
 
 /**
- * Works for so long under a lock or a term, as an application does: looks whether it still holds, and
- * then writes to what it protects; the write may arrive at any later time. Of those whose lock was taken
- * by hand most work on until they learn of it, as a service does.
+ * Works under a lock or term for `duration`, as an application would: checks that it is still valid, then writes to the
+ * protected resource. The write may be delayed. If the lock is taken by hand, most workers continue until they notice,
+ * like a long-running service.
  */
 export function work(actor: Actor, held: Held | Leadership, duration: number): Promise<void> {
   return until(actor, held, duration, () => write(actor, held));
 }
 
-/** The same, of one who changes nothing. */
+/** Like {@link work}, but without writes. */
 export function read(actor: Actor, held: Held | Leadership, duration: number): Promise<void> {
   return until(actor, held, duration, () => use(actor, held));
 }
@@ -60,11 +60,11 @@ function write(actor: Actor, held: Held | Leadership): void {
   if (claim) send(actor, claim);
 }
 
-/** Writes to what the claim protects, which may arrive at any later time. */
+/** Sends a write to the resource that the claim protects. It arrives after a random delay. */
 export function send({ world, process, dice }: Actor, claim: Claim): void {
   const { invariants, time } = world;
   const order = invariants.orderOf(claim);
-  // Between the look and the sending anything may happen.
+  // The process may stall between its validity check and the write.
   process.host.hesitate();
   const way = dice.chance(0.9) ? 1 : dice.mostlyShort(LATEST_WRITE_MS);
   time.schedule(process.host.reached - time.now + way, () => {

@@ -1,5 +1,5 @@
 /**
- * Checks that each mutant fits the code and quotes the protocol. Each part of the protocol that has a name needs a mutant,
+ * Checks that each mutant applies to the code and quotes the protocol. Each named part of the protocol needs a mutant,
  * or a reason in README.md why it has none.
  */
 import { existsSync, readFileSync } from 'node:fs';
@@ -36,7 +36,7 @@ for (const line of wrong) console.error(line);
 console.log(`${String(MUTANTS.length)} mutants checked`);
 process.exitCode = wrong.length === 0 ? 0 : 1;
 
-/** Sections, and the paragraphs and items of lists that begin with what they are about. */
+/** Splits a page into its named parts: sections, and paragraphs or list items that start with a bold title. */
 function namedParts(page: string): { name: string; text: string }[] {
   return page.split(/\n(?=(?:- |\d\. )?\*\*|#)/).map((part) => {
     const [, name = ''] = /^[^*#]*[*# ]+([^*\n]+)/.exec(part) ?? [];
@@ -44,7 +44,7 @@ function namedParts(page: string): { name: string; text: string }[] {
   });
 }
 
-/** Without the marks of Markdown, and without the end of a sentence. */
+/** Normalizes text for comparison: removes Markdown markup and final punctuation. */
 function words(text: string): string {
   const plain = text
     .replaceAll(/[`*_|]/g, '')

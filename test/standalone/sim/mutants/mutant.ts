@@ -4,7 +4,7 @@ import type { Invariant } from '../invariants/violation.ts';
 
 /** Line breaks and indentation of `find` do not matter. */
 interface Edit {
-  /** The file has it exactly once. */
+  /** The code to replace. It must occur exactly once in the file. */
   readonly find: string;
   readonly replace: string;
 }
@@ -12,12 +12,12 @@ interface Edit {
 /** A change that removes one safety rule from the code. */
 export interface Mutant extends Edit {
   readonly name: string;
-  /** In the words of the protocol page; ` / ` stands for what is left out. */
+  /** A quote from the protocol page; ` / ` marks an omission. */
   readonly rule: string;
   /** What goes wrong without the rule. */
   readonly without: string;
   readonly file: string;
-  /** Further edits, in the same file if they name no other. */
+  /** Further edits, in the same file unless they specify another. */
   readonly also?: readonly (Edit & { readonly file?: string })[];
   readonly shownBy: Evidence;
 }
@@ -28,17 +28,17 @@ export type Rules = Readonly<Record<string, Omit<Mutant, 'name'>>>;
 /** What must fail without the rule. */
 export type Evidence =
   | {
-      /** Of the simulator. */
+      /** The name of a simulator scenario. */
       readonly scenario: string;
-      /** The first and the last one; one of them must fail. */
+      /** The first and last seed to run; at least one must fail. */
       readonly seeds: readonly [number, number];
       /** One of these invariants must be broken; any one by default. */
       readonly breaks?: readonly Invariant[];
     }
-  /** The file of a test. */
+  /** The path of a test file. */
   | { readonly test: string };
 
-/** Returns the files that the mutant changes, and why it does not fit the code in this directory. */
+/** Returns the mutated files, and the reasons why the mutant does not apply to the code in this directory, if any. */
 export function mutate(
   mutant: Mutant,
   directory: string,

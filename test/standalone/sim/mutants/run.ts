@@ -1,6 +1,6 @@
 /**
- * `npm run mutants`: whether a test finds each mutant. Exits with 1 if one survives, does not fit the code, breaks
- * something else than it says, or crashes; and if the unchanged code fails by the seed or test that found a mutant.
+ * `npm run mutants`: checks that a test detects each mutant. Exits with 1 if a mutant survives, does not apply,
+ * violates an unexpected invariant or crashes, or if the unchanged code fails the same seed or test.
  */
 import { parseArgs } from 'node:util';
 import { simulate } from '../simulate.ts';
@@ -77,7 +77,7 @@ function line({ mutant, verdict }: Tried): string {
   return columns.join(' ');
 }
 
-/** The code as it is must pass what its mutants fail: else that has nothing to do with the mutants. */
+/** Runs the failing seeds and tests on the unchanged code. If they fail there too, they did not detect the mutant. */
 async function falseAlarms(tried: readonly Tried[]): Promise<string[]> {
   const files = new Set<string>();
   const seeds = new Map<string, { readonly seed: number; readonly scenario: string }>();
@@ -92,7 +92,7 @@ async function falseAlarms(tried: readonly Tried[]): Promise<string[]> {
       seeds.set(`scenario ${scenario} ${String(seed)}`, { seed, scenario });
     }
   }
-  // In a process of their own, while this one simulates.
+  // Run the tests in a child process while this one simulates.
   const testing = files.size > 0 ? failureOf([...files]) : undefined;
   const alarms: string[] = [];
   for (const [name, { seed, scenario }] of seeds) {

@@ -6,25 +6,25 @@ import { mutate, type Evidence, type Mutant } from './mutant.ts';
 
 const ROOT = resolve(import.meta.dirname, '../../../..');
 const COPIED = ['src', 'test', 'harness', 'package.json', 'tsconfig.json', 'vitest.config.ts'];
-/** Of one mutant, on a slow machine: more would not be a bounded number of seeds. */
+/** The timeout for one mutant. It is enough for all its seeds, even on a slow machine. */
 const LONGEST_MS = 600_000;
-/** By what a directed test tells that something does not hold: all else is a crash. */
+/** The failure messages that count as detecting a mutant. Any other failure counts as a crash. */
 const FOUND = /^(AssertionError|NotInTime|Violation|Error: (it was not rejected|there is none))/;
 
 export type Verdict =
   | {
       readonly kind: 'killed';
-      /** What the mutant was found to break. */
+      /** The invariant or test that detected the mutant. */
       readonly by: string;
-      /** Undefined where it was a directed test. */
+      /** Undefined if a test detected the mutant instead of the simulator. */
       readonly seed: number | undefined;
       readonly seconds: number;
     }
   | { readonly kind: 'survived'; readonly seconds: number }
-  /** It does not fit the code, crashes, breaks something else, or takes too long. */
+  /** The mutant does not apply, crashes, violates an unexpected invariant, or times out. */
   | { readonly kind: 'failed'; readonly why: string; readonly seconds: number };
 
-/** Applies a mutant to a copy of the code, and looks whether it is found out. */
+/** Applies a mutant to a copy of the code, and checks whether it is detected. */
 export async function tryOut(mutant: Mutant): Promise<Verdict> {
   const startedAt = performance.now();
   const verdict = await inCopy(async (directory): Promise<Finding> => {
@@ -37,7 +37,7 @@ export async function tryOut(mutant: Mutant): Promise<Verdict> {
   return { ...verdict, seconds: (performance.now() - startedAt) / 1_000 };
 }
 
-/** Why a directed test fails on the code as it is, in a copy as mutants are; undefined if all pass. */
+/** Runs the tests on an unchanged copy of the code. Returns the failure, or undefined if all pass. */
 export async function failureOf(files: readonly string[]): Promise<string | undefined> {
   const found = await inCopy((directory) => test(directory, files));
   if (found.kind === 'survived') return undefined;
@@ -60,7 +60,7 @@ type Finding =
   | { kind: 'survived' }
   | { kind: 'failed'; why: string };
 
-/** From seed to seed, until it breaks what its rule is about, if the mutant says what that is. */
+/** Runs the seeds until one violates an expected invariant, or any invariant if the mutant specifies none. */
 async function simulate(
   directory: string,
   { scenario, seeds: [first, last], breaks }: Exclude<Evidence, { readonly test: string }>,

@@ -12,19 +12,18 @@ import { seeded } from '../../../../harness/util/random.ts';
 import type { World } from '../world/world.ts';
 import { within } from './ending.ts';
 
-/** So that neither a death nor a challenge, after two of them, hides what was left standing. */
+/** Long enough that neither an expired session nor a challenge (after two TTLs) hides a stale entry. */
 const TTL_SECONDS = 15;
 const LOCKS = ['x', 'y'];
 const TROUBLE_MS = 60_000;
 const LATEST_MS = 4_000;
-/** A request that lands late, the patience of those who wait, a few requests that fail. */
+/** How long a lock may be stuck. It allows for a delayed request, the waiters' poll delay and a few failed requests. */
 const MOST_STANDING_MS = 12_000;
 const LOOK_EVERY_MS = 250;
 
 /**
- * Requests on locks whose outcome is unknown, waits that are given up, and in some seeds questions to
- * sessions whether they stand for an attempt. Every process lives, so that a lock for which somebody waits never stands
- * still for long.
+ * Injects lock requests with unknown outcomes and canceled waits, and in some seeds challenges. No process crashes, so
+ * a lock with a waiter must never be stuck for long.
  */
 export const doubt: Scenario = {
   name: 'doubt',
@@ -53,9 +52,9 @@ class Doubtful {
     this.#world.latency = () => 0.5 + this.#random() * 40;
     const stop = this.#world.inject((request) => this.#fault(request));
     this.#look();
-    // Who asks also mends what stands still.
+    // Challenge only in some seeds, because a challenge also clears stale entries and could hide a bug.
     if (this.#seed % 3 === 0) this.#ask();
-    // Two in each process, as one hands over to the other.
+    // Run two workers per process, to cover handovers within a process.
     const work = this.#processes.flatMap((process) => [this.#work(process), this.#work(process)]);
     await time.advance(TROUBLE_MS);
     this.#trouble = false;
@@ -79,7 +78,7 @@ class Doubtful {
     }
   }
 
-  /** Of the requests on locks, never a renewal: no session dies. */
+  /** Injects faults only into lock requests, never into renewals, so that no session expires. */
   #fault({ name, verb }: SentRequest): Fault | undefined {
     if (!LOCKS.includes(name) || verb === 'watch' || this.#random() > 0.15) return undefined;
     const after = this.#random() * 200;
@@ -90,7 +89,7 @@ class Doubtful {
     return { kind: 'refuse', status: 429 };
   }
 
-  /** Somebody asks about any attempt that stands in a record, as a waiter does that has lost patience. */
+  /** Periodically challenges a random attempt in a record, as a waiter does after a long wait. */
   #ask(): void {
     const { store, time } = this.#world;
     if (!this.#trouble) return;
@@ -112,7 +111,7 @@ class Doubtful {
     this.#world.time.schedule(LOOK_EVERY_MS, () => this.#look());
   }
 
-  /** A record in which nobody lives who holds, and somebody who waits. */
+  /** Checks that the record does not have a live waiter but no live holder for too long. */
   #lookAt(lock: string): void {
     const { store, time } = this.#world;
     const lease = store.peek(lock);

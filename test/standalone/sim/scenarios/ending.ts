@@ -2,7 +2,7 @@ import { Violation } from '../invariants/violation.ts';
 import type { VirtualProcess } from '../world/process.ts';
 import type { World } from '../world/world.ts';
 
-/** Goes on until the promise is settled, and says what does not hold if that takes too long. */
+/** Advances time until the promise settles, and fails with the message `invariant` after `maxMs`. */
 export async function within<T>(
   world: World,
   most: number,
@@ -16,7 +16,7 @@ export async function within<T>(
   return promise;
 }
 
-/** All of them close. */
+/** Closes all these processes. */
 export async function close(
   world: World,
   processes: readonly VirtualProcess[],
@@ -26,7 +26,7 @@ export async function close(
   await within(world, most, 'every client closes', closing);
 }
 
-/** They close, and nothing of them goes on. */
+/** Closes the processes, and checks that they leave no timer, watch or connection behind. */
 export async function goHome(
   world: World,
   processes: Iterable<VirtualProcess>,

@@ -7,7 +7,7 @@ import { rollouts } from './rollouts.ts';
 import { shards } from './shards.ts';
 import { shared } from './shared.ts';
 
-/** Those that are run only by name. */
+/** Scenarios that run only if they are selected by name. */
 const BY_NAME: readonly Scenario[] = [
   doubt,
   jobs,
@@ -19,7 +19,7 @@ const BY_NAME: readonly Scenario[] = [
   shared,
 ];
 
-/** The scenario of that name, or the one that the seed falls to if none is named. */
+/** Returns the scenario with this name, or selects one by the seed if no name is given. */
 export function scenarioOf(seed: number, name: string | undefined): Scenario {
   if (name === undefined) {
     const turn = PLAYS[seed % PLAYS.length];

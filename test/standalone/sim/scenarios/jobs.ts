@@ -16,13 +16,13 @@ const PROCESSES = 4;
 const TTLS = [3, 5, 8];
 const TROUBLE_MS = 60_000;
 const TRIGGER_EVERY_MS = 15_000;
-/** What trouble has left behind is over: a run that took its time, and two of the longest ttl. */
+/** Time for the effects of faults to end: one maximal run, and twice the longest TTL. */
 const SETTLED_MS = 90_000;
 const CALM_MS = 60_000;
-/** Clocks may be off by two seconds before that of the server is taken; they drift meanwhile. */
+/** A local clock may be off by two seconds before the API server's clock is used instead, and it also drifts. */
 const MOST_LATE_MS = 6_000;
 
-/** Processes do a job at each tick while everything fails, and then while nothing does. */
+/** Processes run a scheduled job, first under injected faults and then without. */
 export const jobs: Scenario = {
   name: 'jobs',
   run: async (world, seed) => {
@@ -31,7 +31,7 @@ export const jobs: Scenario = {
     const ticks = new Ticks('report', EVERY_MS, retries);
     const options: OnceOptions = {
       retries,
-      // All tries that fail at once fit between two ticks.
+      // Short enough that all retries fit between two ticks if each fails immediately.
       backoff: dice.between(10, 500),
       every: EVERY_MS,
       atMost: dice.pick([6_000, 25_000]) ?? 0,
@@ -70,7 +70,7 @@ export const jobs: Scenario = {
           if (!somebody || !dice.chance(0.5)) continue;
           ticks.ask();
           world.count('job triggered');
-          // It may fail like any other request.
+          // The trigger may fail like any other request.
           somebody.schedules
             .job('report', options)
             .trigger()

@@ -21,7 +21,9 @@ const CALM_MS = 20_000;
 const PEACE_MS = 240_000;
 const MOST_IDLE_MS = 30_000;
 
-/** Pods on nodes with clocks of their own, and an operator that is told by kubelets what has ended. */
+/**
+ * Pods run on nodes with skewed clocks, and an operator revokes sessions when kubelets report terminated containers.
+ */
 export const operator: Scenario = {
   name: 'operator',
   run: (world, seed) => new OperatedCluster(world, new Dice(seed * 7_919)).run(),
@@ -94,7 +96,7 @@ class OperatedCluster {
     };
   }
 
-  /** An operator begins to work, in place of another. */
+  /** Replaces the running operator with a new one. */
   #operate(): void {
     this.#stopOperator();
     this.#stopOperator = this.#node.operate();
@@ -102,14 +104,14 @@ class OperatedCluster {
 
   async #newPod(): Promise<void> {
     this.#started += 1;
-    // A clock that is off by more than some seconds proves nothing.
+    // Keep most skews small: the operator cannot prove a death if the node's clock is off by more than a few seconds.
     const most = this.#dice.chance(0.8) ? 2_000 : 300_000;
     const skew = this.#dice.between(-most, most);
     const pod = await this.#node.kubelet.pod(`p${String(this.#started)}`, skew);
     await this.#begin(pod, undefined);
   }
 
-  /** The container of the Pod runs. */
+  /** Starts the Pod's container and its workers. */
   async #begin(pod: Pod, before: Ended | undefined): Promise<void> {
     const world = this.#world;
     const dice = this.#dice;
@@ -124,21 +126,21 @@ class OperatedCluster {
     this.#cast.set(process, { pod, run, work: Promise.allSettled(workers) });
   }
 
-  /** The process has ended, and its kubelet starts it again. */
+  /** Reports the crashed container as terminated, and restarts it. */
   async #restart(victim: VirtualProcess): Promise<void> {
     const life = this.#cast.get(victim);
     if (!life) return;
     this.#cast.delete(victim);
     const dice = this.#dice;
     const ended = await this.#node.kubelet.ended(life.pod, life.run, dice.between(10, 2_000));
-    // It backs off.
+    // Simulate the kubelet's restart backoff.
     await new Promise<void>((resolve) => {
       this.#world.time.schedule(dice.mostlyShort(10_000), resolve);
     });
     await this.#begin(life.pod, ended);
   }
 
-  /** The Pod is deleted by force: its process lives on for a while, and another Pod begins. */
+  /** Force-deletes the Pod and starts a new one. The old process keeps running for a while. */
   async #evict(victim: VirtualProcess, livesFor: number): Promise<void> {
     const life = this.#cast.get(victim);
     if (!life) return;

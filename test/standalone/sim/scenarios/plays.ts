@@ -8,7 +8,10 @@ import { servers } from './servers.ts';
 
 const EVERYTHING = { ...MACHINES, ...SERVERS, ...PEOPLE };
 
-/** What a restore may meet: nothing that would hide for longer than a ttl what has changed. */
+/**
+ * The faults that are combined with an etcd restore. None of them hides the restore from a process for longer than a
+ * TTL.
+ */
 const AROUND_A_RESTORE = {
   pause: MACHINES.pause,
   crash: MACHINES.crash,
@@ -28,18 +31,18 @@ const USUAL: Play = {
     { trouble: 40_000, calm: 10_000 },
     { trouble: 20_000, calm: 40_000 },
   ],
-  // Two ttl until an entry that nobody stands for is asked about, a third until the answer; and clocks.
+  // Two TTLs until a stale entry is challenged, a third of a TTL until the response, and some time for clock drift.
   mostIdle: 30_000,
   mishaps: EVERYTHING,
 };
 
-/** Of each seed one, in turn. */
+/** The default scenarios. Consecutive seeds rotate through them. */
 export const PLAYS: readonly Scenario[] = [
   play('locks', USUAL),
   play('elections', { ...USUAL, locks: [], elections: ['controller'] }),
   play('supervisor', { ...USUAL, elections: ['controller'], supervised: 1 }),
   play('people', { ...USUAL, elections: ['controller'], mishaps: { ...EVERYTHING, ...CLUMSY } }),
-  // Each entry that comes back and that nobody stands for costs two ttl, one after the other.
+  // Each stale entry that a restore brings back blocks the lock for two TTLs, one after the other.
   play('restore', { ...USUAL, mishaps: AROUND_A_RESTORE, mostIdle: 120_000 }),
   play('mixed', {
     ...USUAL,
@@ -48,16 +51,16 @@ export const PLAYS: readonly Scenario[] = [
     supervised: 0.4,
     mishaps: { ...EVERYTHING, ...CLUMSY, ...HALVES },
   }),
-  // Many read, few write.
+  // Many readers and few writers.
   play('readers', { ...USUAL, supervised: 0.3, reads: 0.7 }),
-  // Some want few permits, some want all.
+  // Workers request anything from one permit to all of them.
   play('permits', { ...USUAL, supervised: 0.3, permits: 3 }),
   servers,
 ];
 
 const LIMITED: Play = { ...USUAL, limits: 0.5 };
 
-/** Holds that end although their work goes on: of locks, of readers and writers, and of permits. */
+/** Holds that end by `atMost` while their work continues, for locks, read-write locks and semaphores. */
 export const limits: Scenario = {
   name: 'limits',
   run: (world, seed) => {
@@ -71,10 +74,10 @@ export const limits: Scenario = {
   },
 };
 
-/** Sessions end again and again, as soon as nobody needs them. */
+/** Sessions have a very short idle timeout, so they end and restart constantly. */
 export const rests = play('rests', { ...USUAL, supervised: 0.3, restAfter: 300 });
 
-/** Every play has what goes wrong with machines, servers and people; seeds leave out some of it. */
+/** Creates a scenario from a configuration. Each seed uses a random subset of its faults. */
 function play(name: string, how: Play): Scenario {
   return {
     name,

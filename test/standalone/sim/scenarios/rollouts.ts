@@ -6,15 +6,15 @@ import type { World } from '../world/world.ts';
 import { within } from './ending.ts';
 
 const PROGRAMS = 3;
-/** Work may go on for a second, and others wait for its end. */
+/** Timeout for all programs to exit. Work may take a second to stop, and other programs wait for it. */
 const MOST_END_MS = 15_000;
-/** Much less than the ttl of those who have ended. */
+/** Much shorter than the TTL of the terminated programs. */
 const MOST_WAIT_MS = 2_500;
 const ENTRY = /^(holder|queue|party)\.leasehold\.dev\//;
 
 /**
- * Programs without a `catch` are told to end, one soon after the other, as in a rolling update. Nothing fails:
- * whoever comes next gets all that they had, and waits for no ttl.
+ * Programs without a `catch` are terminated in quick succession, as in a rolling update. No faults are injected, so the
+ * next process must get all their locks without waiting for a TTL.
  */
 export const rollouts: Scenario = {
   name: 'rollouts',
@@ -49,7 +49,10 @@ export const rollouts: Scenario = {
   },
 };
 
-/** What names a process that has ended, whose session does not say so: others would wait until that is proven. */
+/**
+ * Checks that no entry refers to a terminated process whose session is not revoked. Other processes would wait a TTL
+ * for it.
+ */
 function checkLeft({ store }: World): void {
   for (const name of store.names()) {
     for (const [key, text] of Object.entries(store.peek(name)?.metadata.annotations ?? {})) {

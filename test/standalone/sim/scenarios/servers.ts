@@ -22,13 +22,13 @@ import { goHome, within } from './ending.ts';
 const LOCKS = ['order-1', 'order-2'];
 const SEMAPHORES = ['slots'];
 const CLIENTS = 4;
-/** Sessions of clients may last longer than what servers promise, or not as long: seconds. */
+/** The clients' session TTLs in seconds, both shorter and longer than the servers' TTL. */
 const CLIENT_TTLS = [3, 8, 15, 30];
 const ROUNDS = [
   { trouble: 30_000, calm: 10_000 },
   { trouble: 20_000, calm: 40_000 },
 ];
-/** While API servers fail, hardly any lock changes hands: in most seeds only processes and connections do. */
+/** Few locks change hands while API servers fail, so most seeds inject only process and connection faults. */
 const KINDS = [
   { mishaps: { ...MACHINES, ...CONNECTIONS }, requests: [] },
   { mishaps: { ...MACHINES, ...CONNECTIONS, ...PEOPLE }, requests: [] },
@@ -37,23 +37,25 @@ const KINDS = [
   },
 ];
 /**
- * Nothing fails: the dead server is found in a ttl, its session revoked, the next owner waits for clients that are dead,
- * and then the holder that is dead is forgotten.
+ * How long a lock may be idle after the faults stop. In the worst case a dead server is detected and revoked after a
+ * TTL, the next owner waits for dead clients, and then a dead holder expires.
  */
 const MOST_IDLE_MS = 60_000;
-/** Whose lock was taken by hand has learnt of it by then, or has it again as the server has died that did so. */
+/**
+ * By this time a holder has noticed that its lock was taken by force, or has it back because that server has crashed.
+ */
 const MOST_UNAWARE_MS = 40_000;
-/** What trouble has left behind is over: promises have run out, and those who were taken for dead know it. */
+/** Time for the effects of faults to end: all promised TTLs have passed, and revoked processes have noticed it. */
 const SETTLED_MS = 20_000;
-/** What the kubelet gives a container whose Pod is gone. */
+/** The grace period that the kubelet gives a container whose Pod was force-deleted. */
 const LEAST_GRACE_MS = 2_000;
-/** From a deletion by force until the kubelet, and the garbage collector, have heard of it. */
+/** The maximum delay until the kubelet and the garbage collector react to a forced deletion. */
 const MOST_HEARING_MS = 1_000;
 const PEACE_MS = 240_000;
 
 /**
- * Lock servers that crash, come and go, and their clients, while everything fails: nobody relies on a lock that another one
- * was granted, and when nothing fails any more, whoever waits is served.
+ * Lock servers crash, join and leave while their clients work under injected faults. No client may rely on a lock that
+ * another was granted, and every waiter must be served once the faults stop.
  */
 export const servers: Scenario = {
   name: 'servers',
@@ -61,7 +63,7 @@ export const servers: Scenario = {
 };
 
 interface Member {
-  /** Ends it: a server hands over, a client stops its work. */
+  /** Stops the member: a server hands its partitions over, a client stops its work. */
   readonly stop: AbortController;
   readonly life: Promise<void>;
 }
@@ -74,7 +76,7 @@ class Service {
   readonly #hosts = new Map<VirtualProcess, Host>();
   readonly #arrivals: Arrivals;
   readonly #kind: Pick<TroubleOptions, 'mishaps' | 'requests'>;
-  /** The sessions of clients that people have revoked. */
+  /** The client sessions that were revoked by hand. */
   readonly #revoked = new Set<string>();
   readonly #deletedByForce = new Set<VirtualProcess>();
   #isWorking = true;
@@ -125,7 +127,7 @@ class Service {
     await this.#goHome(this.#servers);
   }
 
-  /** What people do who do not know what they do. */
+  /** Unsafe manual actions on clients and their locks. */
   get #people(): Record<string, Mishap> {
     const { store, registry, time } = this.#world;
     const pick = (dice: Dice): VirtualProcess | undefined => dice.pick([...this.#clients.keys()]);
@@ -165,7 +167,7 @@ class Service {
     };
   }
 
-  /** A machine is gone, with a client and a server on it, or the server goes just after that. */
+  /** Node faults: a client and a server crash at about the same time, or a server's Pod is force-deleted. */
   get #nodes(): Record<string, Mishap> {
     const pick = (members: ReadonlyMap<VirtualProcess, Member>): VirtualProcess | undefined =>
       this.#dice.pick([...members.keys()].filter(({ host }) => host.state === 'running'));
@@ -180,7 +182,7 @@ class Service {
           const [client, server] = [pick(this.#clients), pick(this.#servers)];
           if (!client || !server) return undefined;
           crash(client);
-          // The client that replaces it may have its first lock by then.
+          // With a delay, the replacement client may already have its first lock when the server crashes.
           this.#world.time.schedule(dice.chance(0.5) ? 0 : dice.between(0, 100), () => {
             if (server.host.state === 'running' && this.#servers.has(server)) crash(server);
           });
@@ -200,8 +202,8 @@ class Service {
   }
 
   /**
-   * As `kubectl delete pod --force`: in any order, the garbage collector deletes the sessions of the server, and the kubelet
-   * tells it to end and kills it.
+   * Simulates `kubectl delete pod --force`. In any order, the garbage collector deletes the server's sessions, and the
+   * kubelet sends SIGTERM and then kills the process.
    */
   #deleteByForce(server: VirtualProcess, { stop }: Member): void {
     const { time, store } = this.#world;
@@ -222,12 +224,13 @@ class Service {
     });
   }
 
-  /** Nothing fails: when a server that was deleted by force is dead, nobody waits for it. */
+  /** Checks, without other faults, that a force-deleted server has released its partitions by the time it is killed. */
   async #followsByForce(): Promise<void> {
     const { time, store } = this.#world;
     const [server, member] = this.#dice.pick([...this.#servers]) ?? [];
     if (!server || !member || server.host.state !== 'running') return;
-    // A late request may bring back what it has disowned, and only its session tells others that this is void.
+    // Exempt abandoned attempts: a delayed request may restore their entries, and only the deleted session marked them
+    // as abandoned.
     const disowned = store.names().flatMap((name) => {
       const lease = name.startsWith(`${server.name}-`) ? store.peek(name) : undefined;
       return lease ? [...voidAttempts(lease)] : [];
@@ -244,9 +247,10 @@ class Service {
       throw new Violation('slow-recovery', `${left} waits for ${server.name}`);
   }
 
-  /** A server begins, and tries again what it may not do now. */
+  /** Starts a server, and restarts it if it fails with a leasehold error. */
   #serve(): void {
-    // For each of its many locks, a supervisor asks an API server that refuses it whether that is ready.
+    // Use no supervisor if API requests can fail: after a 403 it would check the API server's readiness once for each
+    // of the server's many locks.
     const isRefused = this.#kind.requests?.length !== 0;
     const process = this.#arrivals.next(isRefused ? { supervised: 0 } : {});
     this.#world.note(process.name, 'is a server');
@@ -287,13 +291,13 @@ class Service {
     if (this.#clients.delete(victim)) this.#enter();
   }
 
-  /** Servers that come and go in order cost nobody a lock. */
+  /** Checks that no hold is lost while servers only join and leave gracefully. */
   #keeps(calmSince: number): void {
     const { processes, lastLanding } = this.#world;
     const since = Math.max(calmSince, lastLanding) + SETTLED_MS;
     for (const process of processes) {
       if (this.#deletedByForce.has(process)) continue;
-      // A client whose session was revoked may learn of it only when a renewal has timed out.
+      // A client whose session was revoked may notice that only after a renewal has timed out.
       const isRevoked = (attempt: string): boolean =>
         this.#revoked.has(`${process.name}-${attempt.slice(0, 8)}`);
       const lost = process

@@ -21,17 +21,17 @@ const ROUNDS = [
   { trouble: 20_000, calm: 30_000 },
 ];
 /**
- * Nothing fails: each shard is worked on again. The dead are found in up to three ttl, what nobody stands for
- * in two more, and the works of those who fail take a while to begin again.
+ * How long it may take until every shard has an owner after the faults stop: up to three TTLs to detect dead members,
+ * two more for stale entries, and some time to restart failed work.
  */
 const MOST_IDLE_MS = 90_000;
-/** Nothing fails, and hardly anybody comes or goes: only from one owner to the next there is none. */
+/** Without faults and rollouts, a shard has no owner only during a handover, for at most this long. */
 const MOST_HANDOVER_MS = 5_000;
 const LOOK_EVERY_MS = 200;
 
 /**
- * Members that run shards while everything fails, leave and come: no shard has two owners, no member is taken
- * for dead that lives, and when nothing fails any more each shard has an owner.
+ * Members work on shards, and join and leave, under injected faults. No shard may have two owners, no live member may
+ * be treated as dead, and every shard must have an owner once the faults stop.
  */
 export const shards: Scenario = {
   name: 'shards',
@@ -42,7 +42,7 @@ class Company {
   readonly #world: World;
   readonly #dice: Dice;
   readonly #floor: Floor;
-  /** Those who are there, each with what ends its run. */
+  /** The current members, each with the controller that stops it. */
   readonly #members = new Map<VirtualProcess, { readonly stop: AbortController }>();
   readonly #arrivals: Arrivals;
 
@@ -66,7 +66,7 @@ class Company {
         this.#enter();
       };
       await troubled(this.#world, this.#dice, { mishaps, crashed }, trouble);
-      // They go on to come and go for a while.
+      // Rolling updates continue during the fault-free period.
       await time.advance(calm);
     }
     endRollouts();
@@ -76,7 +76,7 @@ class Company {
     await goHome(this.#world, this.#members.keys());
   }
 
-  /** Runs shards until told to stop; what it may not do now it tries again. */
+  /** Starts a member that works on shards until it is stopped, and retries after API errors. */
   #enter(): void {
     const process = this.#arrivals.next();
     const stop = new AbortController();
@@ -108,7 +108,7 @@ class Company {
     );
   }
 
-  /** But for works that fail by themselves, which begin again within a second or two. */
+  /** Checks that every shard keeps an owner, except briefly while failed work restarts. */
   async #staysComplete(): Promise<void> {
     const { time } = this.#world;
     let since = time.now;

@@ -27,11 +27,11 @@ const PARTIES = 3;
 const BARRIER = 'barrier';
 const PARTY = 'party.leasehold.dev/';
 const TROUBLE_MS = 60_000;
-/** What was sent in trouble has landed by then, and what waits for a server is tried again. */
+/** Long enough for delayed requests to arrive, and for failed ones to be retried. */
 const CALM_MS = 60_000;
 const PEACE_MS = 120_000;
 
-/** Processes count, wait for latches and meet at a barrier while everything fails; nobody edits a Lease. */
+/** Processes use a counter, latches and a barrier under injected faults. No Lease is edited by hand. */
 export const shared: Scenario = {
   name: 'shared',
   run: (world, seed) => new Sharing(world, new Dice(seed * 4_127)).run(),
@@ -78,7 +78,7 @@ class Sharing {
     const work = [this.#count(process), this.#count(process), this.#latch(process)];
     const all = Promise.all(work);
     this.#work.set(process, all);
-    // Who meets is not waited for: where the others have stopped, it does not end.
+    // Do not wait for the barrier task: it never finishes once the other parties have stopped.
     if (role < PARTIES) work.push(this.#meet(process, role));
     for (const one of [...work, all]) one.catch((error: unknown) => this.#world.fail(error));
   }
@@ -102,7 +102,7 @@ class Sharing {
     }
   }
 
-  /** Counts latches down, each in its turn, and waits for the next. */
+  /** Counts down one latch after another, and sometimes waits for the current one. */
   async #latch(process: VirtualProcess): Promise<void> {
     while (this.#working) {
       await sleep(process, this.#dice.mostlyShort(2_000));
@@ -116,11 +116,11 @@ class Sharing {
       const timeout = this.#dice.chance(0.3) ? this.#dice.mostlyShort(10_000) : undefined;
       await countDown(latch, this.#shared, timeout);
       this.#world.operations += 1;
-      // It may be open, or not: enough is known to have been counted for sure.
+      // Move to the next latch once enough countdowns are confirmed.
       const { sure } = this.#shared.latch(name);
       if (sure >= LATCH_COUNT && name === `latch-${String(this.#latches)}`) this.#latches += 1;
     }
-    // The last one is counted down to its end.
+    // Count the last latch down to zero, so that its waiters finish.
     const last = process.shared.latch(`latch-${String(this.#latches)}`, { count: LATCH_COUNT });
     while (this.#shared.latch(last.name).sure < LATCH_COUNT) {
       await countDown(last, this.#shared, undefined);
@@ -136,7 +136,7 @@ class Sharing {
     });
   }
 
-  /** Nothing fails: who waits for a latch is let go, the barrier trips, and the counter says what was added. */
+  /** Checks, without faults, that latch waiters finish, the barrier opens, and the counter has the right value. */
   async #finish(): Promise<void> {
     const world = this.#world;
     const work = [...this.#cast].map((process) => this.#work.get(process) ?? Promise.resolve());
@@ -149,7 +149,7 @@ class Sharing {
     await this.#trips();
   }
 
-  /** Whatever the dead have left there: all who come afterwards pass. */
+  /** Checks that new parties pass the barrier, whatever crashed processes have left in it. */
   async #trips(): Promise<void> {
     const world = this.#world;
     const parties = [1, 2, 3].map((index) => world.process(`later${String(index)}`, { ttl: 3 }));
@@ -179,7 +179,7 @@ class Sharing {
     for (const entry of added) this.#meetings.entered(this.#ownerOf(entry));
     const isFull = generationOf(after) > generationOf(before) && eraOf(after) === eraOf(before);
     if (!isFull && !(before && eraOf(before) === '-' && generationOf(after) === 2)) return;
-    // The last one of them was never in the record by itself.
+    // The last party completes the generation in the same write, so its entry never appears in the record.
     this.#meetings.entered(writer);
     this.#meetings.full([...was.map((entry) => this.#ownerOf(entry)), writer], PARTIES);
   }

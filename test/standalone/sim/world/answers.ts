@@ -29,7 +29,7 @@ export function conflict(name: string, why: string): Refused {
 
 const MICRO_TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{6}Z$/;
 
-/** What the API server refuses to store. */
+/** Validates a Lease as the API server does, and returns the rejection if it is invalid. */
 export function invalid(lease: Lease): Refused | undefined {
   const { acquireTime, renewTime, leaseDurationSeconds: seconds } = lease.spec ?? {};
   for (const time of [acquireTime, renewTime]) {

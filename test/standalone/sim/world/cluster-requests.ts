@@ -11,7 +11,7 @@ import { ProcessRequests } from './requests.ts';
 import { WatchConnection } from './watch-connection.ts';
 import type { World } from './world.ts';
 
-/** What one process asks of the embedded API server, where there are Pods too, over a network that fails. */
+/** Sends one process's requests over the simulated network to the embedded API server, which also stores Pods. */
 export class ClusterRequests extends ProcessRequests {
   readonly #answers: DirectAnswers;
 

@@ -7,18 +7,18 @@ import type { Host } from '../../../../src/testing/virtual/host.ts';
 import { Dice } from './dice.ts';
 import type { World } from './world.ts';
 
-/** As long as a client waits for a connection. */
+/** The client's connect timeout. */
 const CONNECT_MS = 3_000;
-/** What was lost on the way is sent again after this time. */
+/** The retransmission interval for lost packets. */
 const AGAIN_MS = 200;
-/** Whose packets nobody takes for so long gives up. */
+/** A sender closes the connection if its packets are not delivered for this long. */
 const GIVE_UP_MS = 20_000;
-/** A machine that dies, or a connection that was broken at one end, is found out so late. */
+/** The maximum time until a side notices that the peer's machine has died, or that the connection is broken. */
 const MOST_UNAWARE_MS = 60_000;
 /** After a pause, a process runs its timers first and reads what has arrived later. */
 const READS_LATE_MS = 5;
 
-/** A process, as far as connections are concerned. */
+/** The parts of a process that the connection simulation needs. */
 export interface Party {
   readonly host: Host;
   readonly requests: { readonly network: { readonly slowness: { readonly there: number } } };
@@ -30,17 +30,17 @@ interface Server {
 }
 
 /**
- * Ordered connections between simulated processes. What is sent is late, or is lost with everything after it; a side that
- * does not send may believe for long in a connection that is none any more.
+ * Simulates TCP connections between processes. Data may be delayed, or lost together with everything after it. A side
+ * that does not send may take a long time to notice that its connection is broken.
  */
 export class Connections {
   readonly #world: World;
   readonly #dice: Dice;
   readonly #servers = new Map<string, Server>();
   readonly #open = new Set<Pipe>();
-  /** Those that reach API servers, and no other process. */
+  /** Hosts that can reach the API servers, but no other process. */
   readonly cutOff = new Set<Host>();
-  /** Pairs that do not reach each other. */
+  /** Pairs of hosts that cannot reach each other. */
   readonly apart: (readonly [Host, Host])[] = [];
   #made = 0;
 
@@ -69,18 +69,18 @@ export class Connections {
     };
   }
 
-  /** Those of one process that are not over at both ends. */
+  /** The connections of one process that are open on at least one side. */
   openOf(host: Host): readonly Pipe[] {
     return [...this.#open].filter((pipe) => pipe.isOf(host));
   }
 
-  /** The process has died. Its machine tells the others, unless that is gone as well. */
+  /** Called when a process has crashed. Its peers are notified, unless its machine has died too. */
   crashed(host: Host): void {
     const isTold = this.#dice.chance(0.6);
     for (const pipe of this.openOf(host)) pipe.crashed(host, isTold);
   }
 
-  /** Connections that are gone are found to be so. */
+  /** Ends the faults: half-open connections are reset. */
   mend(): void {
     for (const pipe of [...this.#open]) pipe.mend();
   }
@@ -94,13 +94,13 @@ type Packet = { readonly leavesAt: number } & (
 class End implements Channel {
   listener: ChannelListener | undefined;
   party: Party | undefined;
-  /** Whether its process has closed it, or knows that it is closed. */
+  /** Whether this side's process has closed the connection, or knows that it is closed. */
   isOver = false;
-  /** When its process has died. */
+  /** When this side's process crashed. */
   diedAt = Infinity;
-  /** What it has sent, and the other side has not taken. */
+  /** The packets that this side has sent and the peer has not received yet. */
   readonly way: Packet[] = [];
-  /** When the last of that arrives at the earliest. */
+  /** The earliest arrival time of the last packet sent. */
   lastAt = 0;
   readonly inbox: Packet[] = [];
   readonly #pipe: Pipe;
@@ -122,7 +122,7 @@ class End implements Channel {
     this.#pipe.send(this, { kind: 'text', text });
   };
 
-  /** What arrives nevertheless is read a little earlier. */
+  /** Backpressure is not simulated: data that arrives while paused is just read earlier. */
   readonly pause = (): void => undefined;
   readonly resume = (): void => undefined;
 
@@ -142,9 +142,9 @@ export class Pipe {
   readonly #world: World;
   readonly #dice: Dice;
   readonly #onOver: (pipe: Pipe) => void;
-  /** Nothing arrives before then, from either side. */
+  /** No packet is delivered before this time, in either direction. */
   #stuckUntil = 0;
-  /** Nothing arrives any more. */
+  /** If set, no packet is delivered any more. */
   #isBroken = false;
   /** Called when the handshake is over. */
   #opened: () => void = () => undefined;
@@ -173,7 +173,7 @@ export class Pipe {
       }
       far.party = server.party;
       server.party.host.run(() => {
-        // A handshake that nobody waits for any more.
+        // The client has already given up on this handshake.
         if (near.isOver) this.close(far, 'never opened');
         if (far.isOver) return;
         far.listener = server.accept(far);
@@ -190,7 +190,7 @@ export class Pipe {
   ): void {
     const { host } = from;
     if (from.isOver || !host) return;
-    // Between the last look and the sending anything may happen.
+    // The process may stall between its last validity check and the send.
     if (host.state !== 'crashed') host.hesitate();
     const { time } = this.#world;
     const leavesAt = host.reached;
@@ -200,7 +200,7 @@ export class Pipe {
     time.schedule(at - time.now, () => this.#arrive(from, time.now));
   }
 
-  /** This side is closed: its process hears of it, if it lives. */
+  /** Closes one side, and notifies its process if that is alive. */
   close(end: End, why: string): void {
     if (end.isOver) return;
     end.isOver = true;
@@ -210,12 +210,12 @@ export class Pipe {
     if (this.near.isOver && this.far.isOver) this.#onOver(this);
   }
 
-  /** Nothing arrives for a while, and then everything. */
+  /** Holds back all packets for `duration`, and then delivers them. */
   hold(duration: number): void {
     this.#stuckUntil = Math.max(this.#stuckUntil, this.#world.time.now + duration);
   }
 
-  /** What is on its way is lost. One side learns of it soon, and the other one perhaps late. */
+  /** Drops all packets in flight. One side notices immediately, and the other one possibly much later. */
   break(): void {
     const [first, second] = this.#dice.chance(0.5) ? [this.near, this.far] : [this.far, this.near];
     this.#isBroken = true;
@@ -235,7 +235,7 @@ export class Pipe {
   mend(): void {
     this.#stuckUntil = 0;
     if (this.near.isOver === this.far.isOver) return;
-    // What a side has said before its end may still be on its way.
+    // Packets that a side sent before it closed may still be in flight.
     const [left, gone] = this.near.isOver ? [this.far, this.near] : [this.near, this.far];
     if (this.#isBroken || gone.way.length === 0) this.close(left, 'connection reset');
   }
@@ -267,7 +267,7 @@ export class Pipe {
     return isCut || isApart || this.#world.time.now < this.#stuckUntil;
   }
 
-  /** The next packet of this side gets through, or is tried again. */
+  /** Delivers the next packet from this side, or schedules a retransmission. */
   #arrive(from: End, since: number): void {
     const { time } = this.#world;
     const to = from === this.near ? this.far : this.near;
@@ -283,7 +283,7 @@ export class Pipe {
       return;
     }
     const packet = from.way.shift();
-    // Its process has died before it could send that.
+    // Drop the packet if its process crashed before it could send it.
     if (!packet || (packet.leavesAt > from.diedAt && packet.kind !== 'closed')) return;
     const { host } = to;
     if (!host || to.isOver) return;
@@ -309,7 +309,7 @@ export class Pipe {
         end.listener?.received(packet.text);
         break;
       case 'end':
-        // It ends its own side after what it has written.
+        // The receiver closes its own side after the data that it has already written.
         this.send(end, { kind: 'closed' });
         this.close(end, 'the other side has ended it');
         break;

@@ -1,22 +1,22 @@
 import { wallOf } from '../../../../src/testing/virtual/host.ts';
 import type { VirtualTime } from '../../../../src/testing/virtual/time.ts';
 
-/** One API server: it may be away, and have a clock of its own. */
+/** One simulated API server, which may be down and has its own clock. */
 export class ApiServer {
   up = true;
-  /** How far its wall clock is off. */
+  /** The offset of the server's wall clock, in ms. */
   skew = 0;
-  /** How far its watch cache is behind etcd: milliseconds. */
+  /** How far the server's watch cache lags behind etcd, in ms. */
   lag = 0;
-  /** Grows with each restart: what came before has been lost. */
+  /** Incremented on each restart. Requests to an earlier incarnation are lost. */
   life = 0;
-  /** Its watch cache begins with this version: a watch from an older one ends with 410. */
+  /** The oldest version in the watch cache. A watch from an older version ends with 410. */
   cachedSince = 0;
-  /** It has not read the roles and their bindings yet: it answers 403 to all ordinary users. */
+  /** Whether the server has not loaded its RBAC rules yet, and responds with 403 to all ordinary users. */
   forbids = false;
   readonly #watches = new Set<() => void>();
 
-  /** Calls `cut` when the server goes, unless the returned function is called first. */
+  /** Calls `cut` when the server stops, unless the returned function is called first. */
   onEnd(cut: () => void): () => void {
     this.#watches.add(cut);
     return () => void this.#watches.delete(cut);
@@ -28,7 +28,7 @@ export class ApiServer {
     this.cachedSince = revision;
   }
 
-  /** Requests on their way are lost, with their answers, and all watches break. */
+  /** Stops the server. Requests and responses in flight are lost, and all watches break. */
   stop(): void {
     this.up = false;
     this.life += 1;
@@ -36,7 +36,7 @@ export class ApiServer {
   }
 }
 
-/** The API servers of the cluster, on one etcd. */
+/** The API servers of the cluster, which share one etcd. */
 export class ControlPlane {
   readonly servers: readonly ApiServer[] = [new ApiServer(), new ApiServer()];
   readonly #time: VirtualTime;
@@ -46,12 +46,12 @@ export class ControlPlane {
     this.#time = time;
   }
 
-  /** The clock of the server that is at work. */
+  /** The wall clock of the server that is handling the current request. */
   wall(): number {
     return wallOf(this.#time) + (this.#serving?.skew ?? 0);
   }
 
-  /** What this server does at once. */
+  /** Runs `serve` synchronously with the clock of this server. */
   by<T>(server: ApiServer, serve: () => T): T {
     this.#serving = server;
     try {

@@ -1,7 +1,7 @@
 import type { Random } from '../../../../src/util/clock.ts';
 import { seeded } from '../../../../harness/util/random.ts';
 
-/** Choices from one source of numbers. */
+/** Random choices from one seeded generator. */
 export class Dice {
   readonly random: Random;
 
@@ -13,7 +13,7 @@ export class Dice {
     return this.random() < probability;
   }
 
-  /** A whole number from 0 to `most`, which is excluded. */
+  /** An integer from 0 up to, but not including, `max`. */
   below(most: number): number {
     return Math.floor(this.random() * most);
   }
@@ -22,7 +22,7 @@ export class Dice {
     return least + this.random() * (most - least);
   }
 
-  /** From 0 to `most`, the smaller ones more often. */
+  /** A number from 0 to `max`, biased toward small values. */
   mostlyShort(most: number): number {
     return this.random() ** 3 * most;
   }
@@ -31,7 +31,7 @@ export class Dice {
     return choices[this.below(choices.length)];
   }
 
-  /** One of them, each as often as its weight says. */
+  /** Picks one choice with a probability proportional to its weight. */
   weighted<T extends { readonly weight: number }>(choices: readonly T[]): T | undefined {
     let left = this.random() * choices.reduce((sum, { weight }) => sum + weight, 0);
     return choices.find(({ weight }) => (left -= weight) < 0);

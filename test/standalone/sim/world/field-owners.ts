@@ -7,10 +7,10 @@ type Fields = Record<string, Record<string, unknown>>;
 export class FieldOwners {
   readonly #owners = new Map<string, string>();
   readonly #times = new Map<string, string>();
-  /** The fields of each manager as they are listed; undefined after they have changed. */
+  /** A cache of each manager's fields; undefined after a change. */
   #fields: Map<string, Fields> | undefined;
 
-  /** As a Lease that was stored says it. */
+  /** Reads the field owners from the `managedFields` of a stored Lease. */
   static of(lease: Lease): FieldOwners {
     const owners = new FieldOwners();
     for (const { manager = '', time = '', fieldsV1 = {} } of lease.metadata.managedFields ?? []) {

@@ -12,7 +12,7 @@ export type Verb = 'get' | 'list' | 'create' | 'replace' | 'patch' | 'remove' | 
 
 export const READS: ReadonlySet<Verb> = new Set<Verb>(['get', 'list', 'watch']);
 
-/** Everybody may ask an API server whether it is ready, at the path of this name. */
+/** The path of the API server's readiness endpoint, which needs no permissions. */
 export const READINESS = 'readyz';
 
 /** A request as the network sees it. */
@@ -22,23 +22,23 @@ export interface SentRequest {
   readonly verb: Verb;
   readonly name: string;
   readonly body: Lease | LeasePatch | object | undefined;
-  /** What the server did with it, as soon as it did. */
+  /** The server's result, set as soon as the server has handled the request. */
   result?: Outcome<unknown>;
-  /** What went wrong with it. */
+  /** The fault that was injected into the request, if any. */
   fault?: Fault;
 }
 
 /** What goes wrong with a request. Delays are milliseconds from the moment of sending. */
 export type Fault =
   | { kind: 'refuse'; status: number; reason?: string; message?: string; retryAfter?: number }
-  /** An answer that is not the API server's. */
+  /** An error response from a proxy instead of the API server. */
   | { kind: 'proxy'; status: number }
-  /** The API server says that something went wrong: before or after it was done. */
+  /** A 5xx response from the API server. `done` is whether the request was applied anyway. */
   | { kind: 'fail'; status: number; done: boolean }
   | { kind: 'unsent' }
   | { kind: 'lose-request'; after?: number }
   | { kind: 'lose-answer'; after?: number }
-  /** Taken for lost after `after`, and done after `lands` nevertheless. */
+  /** The client sees a connection reset after `after` ms, but the request is still applied after `lands` ms. */
   | { kind: 'late'; after: number; lands: number }
   | { kind: 'slow'; there: number; back: number };
 
@@ -47,15 +47,15 @@ interface Limits {
   readonly signal: AbortSignal | undefined;
 }
 
-/** Brings the requests of one process to an API server and the answers back, unless something goes wrong. */
+/** Carries the requests of one process to an API server and the responses back, and applies injected faults. */
 export class Network {
   readonly #world: World;
   readonly #host: Host;
   /** The API server that the process is connected to. */
   server: ApiServer;
-  /** Milliseconds that everything takes longer, there and back. */
+  /** Extra latency in ms, for requests (`there`) and responses (`back`). */
   slowness = { there: 0, back: 0 };
-  /** When the process ended by itself: what it had not sent before that moment never leaves. */
+  /** When the process exited. Requests that it had not sent by then are never sent. */
   endedAt = Infinity;
 
   constructor(world: World, host: Host) {
@@ -64,7 +64,7 @@ export class Network {
     this.server = world.controlPlane.servers[0] as ApiServer;
   }
 
-  /** The process ends by itself, now. */
+  /** Called when the process exits. */
   end(): void {
     this.endedAt = this.#world.time.now;
   }
@@ -102,7 +102,7 @@ export class Network {
   }
 }
 
-/** The way of one request, there and back. */
+/** The round trip of one request. */
 class Way<T> {
   over = false;
   readonly #world: World;
@@ -125,7 +125,7 @@ class Way<T> {
 
   go(request: SentRequest, serve: (server: ApiServer) => Outcome<T>, fault: Fault | undefined) {
     const world = this.#world;
-    // A process that stands still sends when it goes on.
+    // A stalled process sends the request only when it resumes.
     const leavesAt = this.#host.reached;
     const leaves = leavesAt - world.time.now;
     const arrive = (there: number, back: number | undefined): void => {
@@ -188,7 +188,7 @@ class Way<T> {
   }
 
   #mayArrive(leaves: number): boolean {
-    // What was still to be sent when the process died, or when the server did, is not.
+    // Drop a request that was not yet sent when its process crashed, or whose server has stopped.
     if (leaves > 0 && this.#host.state === 'crashed') return false;
     if (this.#server.life !== this.#life || !this.#server.up) {
       this.#answer(unknown('connection reset'), this.#world.latency());
@@ -207,19 +207,19 @@ class Way<T> {
   }
 }
 
-/** Nobody will read it: a watch ends. */
+/** Discards a response that will never be read, and closes it if it is a watch. */
 function dropAnswer(outcome: Outcome<unknown>): void {
   if (outcome.kind === 'done' && outcome.body instanceof VirtualStream) outcome.body.close();
 }
 
-/** As an API server answers that does not know yet what its users may do. */
+/** The 403 response of an API server that has not loaded its RBAC rules yet. */
 function forbidden({ process, verb, name }: SentRequest): Outcome<never> {
   const what = `leases.coordination.k8s.io "${name}" is forbidden`;
   const message = `${what}: User "${process}" cannot ${verb} resource "leases"`;
   return refusal({ kind: 'refuse', status: 403, reason: 'Forbidden', message });
 }
 
-/** As the API server says no. */
+/** A rejection by the API server, with a `Status` body. */
 function refusal(fault: Fault & { kind: 'refuse' }): Outcome<never> {
   const { status, reason = '', message = 'by a fault', retryAfter } = fault;
   const body = { kind: 'Status', status: 'Failure', code: status, reason, message };
@@ -227,13 +227,13 @@ function refusal(fault: Fault & { kind: 'refuse' }): Outcome<never> {
   return readAnswer<never>(status, headers, Buffer.from(JSON.stringify(body)));
 }
 
-/** As the API server says that it could not do it, or does not know whether it did. */
+/** A 5xx response from the API server, after which the outcome is unknown. */
 function errorOf(status: number): Outcome<never> {
   const body = { kind: 'Status', status: 'Failure', code: status, reason: 'InternalError' };
   return readAnswer<never>(status, {}, Buffer.from(JSON.stringify(body)));
 }
 
-/** As something on the way says no, or an API server whether it is ready. */
+/** A response without a `Status` body: a proxy's error page, or the result of a readiness check. */
 function pageOf(status: number, body = '<html>nginx</html>'): Outcome<never> {
   return readAnswer<never>(status, {}, Buffer.from(body));
 }

@@ -2,7 +2,7 @@ import type { Lease } from '../../../../src/protocol/lease.ts';
 
 const LINES = new WeakMap<Lease, string>();
 
-/** The Lease, which nobody may change any more; without what is undefined, as JSON has no such thing. */
+/** Returns a frozen copy of the Lease without undefined properties, which JSON cannot represent. */
 export function frozen(lease: Lease): Lease {
   const { spec } = lease;
   const metadata = defined(lease.metadata);
@@ -17,10 +17,9 @@ export function frozen(lease: Lease): Lease {
 }
 
 /**
- * The Lease as the API server writes it: everything that users can write comes after the
- * resourceVersion.
+ * Serializes the Lease in the API server's field order: all fields that users can write come after the resourceVersion.
  *
- * @param lease - frozen: its text is remembered
+ * @param lease - must be frozen, because the result is cached
  */
 export function jsonOf(lease: Lease): string {
   let json = LINES.get(lease);
@@ -59,7 +58,7 @@ function defined<T extends object>(value: T): T {
   return result;
 }
 
-/** RFC 7386. */
+/** Applies a JSON merge patch (RFC 7386). */
 export function merged(target: unknown, patch: unknown): unknown {
   if (typeof patch !== 'object' || patch === null || Array.isArray(patch)) return patch;
   const result: Record<string, unknown> =

@@ -43,23 +43,23 @@ import { SimulatedRequests, type ProcessRequests } from './requests.ts';
 import type { World } from './world.ts';
 
 export interface ProcessOptions {
-  /** Seconds; 15 by default. */
+  /** The session TTL in seconds; 15 by default. */
   readonly ttl?: number;
   readonly announcer?: Announcer;
-  /** What its application does when it hears of an event. */
+  /** The application's event handler. */
   readonly onEvent?: Observer;
-  /** How fast its clocks run. */
+  /** The speed of the process's clocks; 1 by default. */
   readonly rate?: number;
-  /** Milliseconds by which its wall clock is off. */
+  /** The offset of the process's wall clock, in ms. */
   readonly skew?: number;
-  /** Its identity in Leases; its name if undefined. */
+  /** The process's identity in Leases; its name by default. */
   readonly identity?: string;
-  /** The Pod that it runs in, and as which container. */
+  /** The Pod and the container in which the process runs. */
   readonly owner?: OwnerReference;
   readonly container?: string;
   /** See `SessionOptions`. */
   readonly restAfter?: number | undefined;
-  /** What it talks to; the store of the world if undefined. */
+  /** Creates the process's API client; by default one for the simulator's Lease store. */
   readonly connect?: (host: Host) => ProcessRequests;
 }
 
@@ -73,7 +73,7 @@ export class VirtualProcess {
   readonly requests: ProcessRequests;
   readonly api: LeaseApi;
   readonly sessions: Sessions;
-  /** For lock servers. */
+  /** The sessions that the process uses as a client of lock servers. */
   readonly #clientSessions: Sessions;
   readonly deaths: Deaths;
   readonly locks: Locks;
@@ -142,7 +142,7 @@ export class VirtualProcess {
     this.shared = new SharedState(context);
   }
 
-  /** What people work with. */
+  /** The context for admin commands. */
   get workshop(): Workshop {
     return { api: this.api, clock: this.host };
   }
@@ -155,7 +155,7 @@ export class VirtualProcess {
     return this.locks.lock(name, ask);
   }
 
-  /** `acquire`, watched by the invariants. */
+  /** Calls `acquire`, and registers the hold with the invariant checkers. */
   async acquire(lock: string, options: AcquireOptions = {}, ask?: HoldSpec): Promise<Held> {
     const over = this.#world.progress.waits(lock, () => this.host.awake);
     try {
@@ -165,7 +165,7 @@ export class VirtualProcess {
     }
   }
 
-  /** `tryAcquire`, watched by the invariants. */
+  /** Calls `tryAcquire`, and registers the hold with the invariant checkers. */
   async tryAcquire(
     lock: string,
     options: TryOptions = {},
@@ -175,7 +175,9 @@ export class VirtualProcess {
     return held && this.#tracked(lock, held, ask);
   }
 
-  /** `downgrade`, watched by the invariants: from here on the hold that is passed writes no more. */
+  /**
+   * Calls `downgrade`, and registers the new hold with the invariant checkers. The old hold must not write any more.
+   */
   async downgrade(lock: string, held: Held): Promise<Held> {
     this.stopsWorking(held);
     const ask = { mode: 'shared' } as const;
@@ -200,7 +202,7 @@ export class VirtualProcess {
     return election;
   }
 
-  /** `acquire` of an election, watched by the invariants. */
+  /** Campaigns in an election, and registers the term with the invariant checkers. */
   async lead(
     election: Election,
     signal?: AbortSignal,
@@ -223,7 +225,7 @@ export class VirtualProcess {
     }
   }
 
-  /** The locks of the servers of this name. */
+  /** Returns the client for the lock service with this name. */
   server(name: string): LockServer {
     const known = this.#services.get(name);
     if (known) return known.locks;
@@ -241,7 +243,7 @@ export class VirtualProcess {
     return locks;
   }
 
-  /** Is a lock server of this name until `signal` aborts. */
+  /** Runs a lock server of this service until `signal` aborts. */
   serve(
     name: string,
     signal: AbortSignal,
@@ -254,12 +256,12 @@ export class VirtualProcess {
     return serve(context, name, signal, onReady);
   }
 
-  /** The grant by which it holds or leads. */
+  /** Returns the tracked grant for a hold or term. */
   claimOf(held: Held | Leadership): Claim | undefined {
     return this.#claims.get(held);
   }
 
-  /** Everything in the order in which a client closes it. */
+  /** Closes all components in the same order as the real client. */
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.works.untilOver(this.#closing);
@@ -339,10 +341,10 @@ export class VirtualProcess {
   }
 
   /**
-   * It was granted this lock: the invariants watch it until its release. If it is lost, they assume that the work
-   * needs the whole margin to stop, unless {@link stopsWorking} is called.
+   * Registers a hold with the invariant checkers until its release. If it is lost, they assume that the work needs the
+   * whole margin to stop, unless {@link stopsWorking} is called.
    *
-   * @param ttl - milliseconds; a lower bound of the TTL for which others count the hold
+   * @param ttl - a lower bound of the TTL for which other processes respect the hold, in ms
    */
   holds(held: Held, claim: Claim, ttl = this.#ttl): void {
     if (!(held instanceof Hold)) throw new TypeError('a reentrant hold cannot be tracked');
@@ -380,7 +382,7 @@ export class VirtualProcess {
     };
   }
 
-  /** It was granted this: from now on the invariants watch it. */
+  /** Registers a grant with the invariant checkers. */
   claim(held: object, claim: Claim): void {
     this.#claims.set(held, claim);
     try {
@@ -391,7 +393,9 @@ export class VirtualProcess {
     }
   }
 
-  /** The process has just told of it; of several locks that were granted together, the right one. */
+  /**
+   * Finds the attempt id in the latest `acquired` event with this fence. Several locks may have been granted together.
+   */
   #attemptOf(fence: bigint): string {
     if (this.#lastAcquired?.fence === fence) return this.#lastAcquired.attempt;
     const told = this.events.findLast(
@@ -408,7 +412,7 @@ function companyOf({ mode, weight = 1, of = 0 }: HoldSpec): Pick<Claim, 'beside'
   return mode === 'exclusive' ? {} : { beside: { mode, weight, limit: of } };
 }
 
-/** Says which sessions there are, as soon as they may be named. */
+/** Reports each session to the registry before any record can refer to it. */
 class RegisteredSessions extends Sessions {
   readonly #began: (session: Session) => void;
 

@@ -14,20 +14,20 @@ interface Known {
   readonly beganAt: number;
 }
 
-/** What is true of all sessions, by their own state, asked without their noticing. */
+/** The true state of all sessions, read from the processes without side effects. */
 export class Registry implements Knowledge {
   readonly #time: VirtualTime;
   readonly #sessions = new Map<string, Known>();
-  /** By what the ids of their attempts begin with. */
+  /** The sessions by their suffix, with which their attempt ids start. */
   readonly #bySuffix = new Map<string, Known>();
-  /** What each means to take away; undefined where that is not known. */
+  /** For each administrator process: the attempts and sessions that it intends to remove; undefined if unknown. */
   readonly #people = new Map<string, Set<string> | undefined>();
   /**
-   * Attempts that a person took out of a record, until they are granted again, and sessions that a person
-   * ended.
+   * Attempts that were removed from a record by hand, until they are granted again, and sessions that were revoked by
+   * hand.
    */
   readonly #stolen = new Set<string>();
-  /** The fence of each attempt that a person took from a lock server. */
+  /** The fence of each attempt that was taken from a lock server by force. */
   readonly #takenFences = new Map<string, bigint>();
   readonly #everStolen = new Set<string>();
   readonly #revived = new Set<string>();
@@ -37,10 +37,10 @@ export class Registry implements Knowledge {
   }
 
   /**
-   * What this process writes is what people do.
+   * Marks a process as an administrator, whose writes count as manual actions.
    *
-   * @param target - the attempt, or the uid of the session, that they mean to end; without one, whatever
-   * they take away is stolen
+   * @param target - the attempt id or session uid that it intends to end; without one, everything that it removes
+   *   counts as stolen
    */
   person(process: string, target?: string): void {
     const targets = this.#people.get(process);
@@ -50,9 +50,9 @@ export class Registry implements Knowledge {
   }
 
   /**
-   * A person takes away this attempt, which a lock server has granted.
+   * Records that a grant of a lock server was taken by force.
    *
-   * @returns to be called when its process must have learnt of that
+   * @returns a function to call when the holder must have noticed
    */
   taken(attempt: string, fence: bigint): () => void {
     this.#takenFences.set(attempt, fence);
@@ -61,17 +61,20 @@ export class Registry implements Knowledge {
     };
   }
 
-  /** Whether that was this grant. A process that has not heard of it waits on, and its later grant counts like any other. */
+  /**
+   * Whether this grant was taken by force. A process that never received it keeps waiting, and its later grant is
+   * checked normally.
+   */
   isTaken(attempt: string, fence: bigint): boolean {
     return (this.#takenFences.get(attempt) ?? -1n) >= fence;
   }
 
-  /** Whether it is a person of whom nobody knows what they mean to do. */
+  /** Whether the process is an administrator without declared targets, whose writes are not checked. */
   isUnaccountable(process: string): boolean {
     return this.#people.has(process) && this.#people.get(process) === undefined;
   }
 
-  /** The process was told that its session exists. */
+  /** Called when the creation of a session was confirmed to its process. */
   began(process: string, host: Host, session: Session): void {
     if (this.#sessions.has(session.uid)) return;
     const known = { process, host, session, beganAt: this.#time.now };
@@ -79,7 +82,7 @@ export class Registry implements Knowledge {
     if (!this.#bySuffix.has(session.suffix)) this.#bySuffix.set(session.suffix, known);
   }
 
-  /** In true time; undefined if no process was told of it. */
+  /** When the session's creation was confirmed, in simulated time; undefined if it never was. */
   beganAt(sessionUid: string): number | undefined {
     return this.#sessions.get(sessionUid)?.beganAt;
   }
@@ -104,21 +107,21 @@ export class Registry implements Knowledge {
     return known !== undefined && this.#isValid(known);
   }
 
-  /** Whether a person took it away, or its session. */
+  /** Whether the attempt or its session was removed by hand. */
   isStolen(attempt: string): boolean {
     return (
       this.#stolen.has(attempt) || this.#stolen.has(this.#ofAttempt(attempt)?.session.uid ?? '')
     );
   }
 
-  /** Whether a person ever took it away, though a late request may have brought it back. */
+  /** Whether the attempt was ever removed by hand, even if a delayed request has restored it. */
   wasStolen(attempt: string): boolean {
     return this.#everStolen.has(attempt);
   }
 
   /**
-   * After a restore of etcd, a process may renew its session over a revocation. Others that saw the revocation take
-   * the session for dead for an hour, so what it holds is not judged.
+   * After an etcd restore, a process may renew a session that was revoked. Processes that saw the revocation treat the
+   * session as dead for an hour, so its holds are not checked.
    */
   renewed({ before, after }: Write): void {
     const { uid } = before?.metadata ?? {};
@@ -128,12 +131,12 @@ export class Registry implements Knowledge {
     this.#revived.add(uid);
   }
 
-  /** Whether its session was {@link renewed} over a revocation. Its process has no loss to notice. */
+  /** Whether the attempt's session was {@link renewed} after a revocation. Its process then has no loss to notice. */
   isRevived(attempt: string): boolean {
     return this.#revived.has(this.#ofAttempt(attempt)?.session.uid ?? '');
   }
 
-  /** Somebody has changed a Lease: what a person has taken away by that is stolen from now on. */
+  /** Called for each write of a Lease. Marks the holds and sessions that a manual action removes as stolen. */
   wrote({ before, after, process }: Write): void {
     for (const id of holdersOf(after)) {
       if (!holdersOf(before).includes(id)) this.#stolen.delete(id);
@@ -142,12 +145,13 @@ export class Registry implements Knowledge {
     const targets = process === undefined ? undefined : this.#people.get(process);
     const isMeant = (target: string): boolean => targets?.has(target) ?? true;
     for (const id of holdersOf(before)) {
-      // One that waits joins again, as the same attempt.
+      // Only holders can be robbed: a removed waiter rejoins the queue with the same attempt.
       if (this.#names(after, id) || !isMeant(id)) continue;
       this.#stolen.add(id);
       this.#everStolen.add(id);
     }
-    // Deleted, it is only missing: its process has a ttl to learn of it. One that was blank is dead already.
+    // Only a revocation steals a session. After a deletion its process has a TTL to notice, and a revoked session is
+    // already dead.
     const { uid = '' } = before.metadata;
     const isEnded = before.spec?.holderIdentity && after && !after.spec?.holderIdentity;
     if (isEnded && isMeant(uid)) this.#stolen.add(uid);
@@ -168,7 +172,7 @@ export class Registry implements Knowledge {
   }
 }
 
-/** The attempt ids, whether they can be read or not. */
+/** The attempt ids of all holder entries, including malformed ones. */
 function holdersOf(lease: Lease | undefined): string[] {
   return Object.keys(lease?.metadata.annotations ?? {})
     .filter((key) => key.startsWith(HOLDER_PREFIX))

@@ -21,7 +21,7 @@ const VERBS: Record<KubeRequest['method'], Verb> = {
   DELETE: 'remove',
 };
 
-/** The requests of one process, and how they can be disturbed. */
+/** The base class for one process's API client, which sends requests over the simulated network. */
 export abstract class ProcessRequests implements Requests {
   readonly watches = new Set<OpenWatch>();
   readonly network: Network;
@@ -48,10 +48,10 @@ export abstract class ProcessRequests implements Requests {
     for (const watch of this.watches) watch.silence();
   }
 
-  /** The name under which the request is seen. */
+  /** The object name under which the request is recorded. */
   protected abstract nameOf(request: KubeRequest): string;
 
-  /** What the server does with it. */
+  /** Handles the request on the server side. */
   protected abstract serve<T>(sent: SentRequest, request: KubeRequest): Outcome<T>;
 
   protected sent(verb: Verb, name: string, body?: SentRequest['body']): SentRequest {
@@ -59,7 +59,7 @@ export abstract class ProcessRequests implements Requests {
   }
 }
 
-/** What one process asks of the simulated API servers. */
+/** Sends one process's requests to the simulated API servers. */
 export class SimulatedRequests extends ProcessRequests {
   openWatch(
     _path: string,

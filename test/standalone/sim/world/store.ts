@@ -9,16 +9,16 @@ export interface StoreEvent {
   readonly type: 'ADDED' | 'MODIFIED' | 'DELETED';
   readonly name: string;
   readonly version: number;
-  /** As it is now; for a deletion, as it was. */
+  /** The new state; for a deletion, the last state. */
   readonly lease: Lease;
   readonly before: Lease | undefined;
   readonly writer: Writer;
 }
 
-/** Who writes, as the server notes it, and which process that is. */
+/** The author of a write: its field manager, and the simulated process. */
 export interface Writer {
   readonly manager: string;
-  /** Undefined for people, and for what the cluster does by itself. */
+  /** Undefined for manual edits and for Kubernetes controllers. */
   readonly process?: string | undefined;
 }
 
@@ -37,8 +37,8 @@ const LEASEHOLD: Writer = { manager: 'leasehold' };
 const BY_HAND: Writer = { manager: 'kubectl-edit' };
 
 /**
- * The Leases of one namespace, as etcd and the API server before it keep them. Everything happens at
- * once. What it gives away is frozen, and shared by all who read it.
+ * Stores the Leases of one namespace, with the semantics of etcd and the API server. All operations are synchronous.
+ * Returned objects are frozen, and shared by all readers.
  */
 export class LeaseStore {
   readonly #wall: () => number;
@@ -50,7 +50,7 @@ export class LeaseStore {
   #revision = FIRST_REVISION;
   #created = 0;
 
-  /** @param wall - the clock by which the server dates what it stores */
+  /** @param wall - the clock for the timestamps that the server sets */
   constructor(wall: () => number) {
     this.#wall = wall;
   }
@@ -63,7 +63,7 @@ export class LeaseStore {
     return [...this.#leases.keys()];
   }
 
-  /** The names of the Leases that have this role; undefined for those of others. */
+  /** The names of the Leases with this role label, or of those without one if `role` is undefined. */
   withRole(role: string | undefined): string[] {
     return this.names().filter(
       (name) => this.peek(name)?.metadata.labels?.['leasehold.dev/role'] === role,
@@ -75,7 +75,7 @@ export class LeaseStore {
     return this.#leases.get(name)?.lease;
   }
 
-  /** All writes of this name that are remembered. */
+  /** The recorded write history of the Lease with this name. */
   eventsOf(name: string): readonly StoreEvent[] {
     return this.#history.get(name) ?? [];
   }
@@ -88,7 +88,7 @@ export class LeaseStore {
     return () => void listeners.delete(listener);
   }
 
-  /** Calls `observer` for every write, before anybody else learns of it. */
+  /** Calls `observer` for every write, before any watcher is notified. */
   observe(observer: (event: StoreEvent) => void): void {
     this.#observers.push(observer);
   }
@@ -98,7 +98,7 @@ export class LeaseStore {
     return stored ? done(stored.lease, this.#wall()) : notFound(name);
   }
 
-  /** As it was before so many of its last changes. */
+  /** Reads from a stale cache: returns the Lease as it was `lag` writes ago. */
   getCached(name: string, lag: number): LeaseOutcome {
     const events = this.eventsOf(name);
     const last = events[events.length - 1 - lag];
@@ -124,7 +124,7 @@ export class LeaseStore {
     return this.#store('ADDED', stored, { ...lease, metadata }, writer);
   }
 
-  /** PUT: one that names no uid creates what is not there; it never replaces without a version. */
+  /** PUT. Without a uid it creates a missing Lease. Replacing an existing Lease requires a resourceVersion. */
   replace(lease: Lease, writer = LEASEHOLD): LeaseOutcome {
     const { name, uid, resourceVersion } = lease.metadata;
     const stored = this.#leases.get(name);
@@ -168,12 +168,12 @@ export class LeaseStore {
     return done({ kind: 'Status', status: 'Success' }, this.#wall());
   }
 
-  /** As people do it: by name, whatever the version. */
+  /** Deletes a Lease as `kubectl delete` does, without preconditions. */
   removeByHand(name: string): void {
     this.remove(name, {}, BY_HAND);
   }
 
-  /** As people do it: null removes what it names. */
+  /** Patches a Lease as `kubectl` does. A null value removes the key. */
   editByHand(
     name: string,
     metadata: Record<string, Record<string, string | null>>,
@@ -183,10 +183,7 @@ export class LeaseStore {
     return this.patch(name, patch, BY_HAND);
   }
 
-  /**
-   * etcd is restored from a backup of this revision: what was written since then has never been, and
-   * versions are given out again.
-   */
+  /** Restores etcd from a backup of this revision. Later writes are discarded, and their versions are reused. */
   restore(revision: number): void {
     const forgotten = this.#order.filter((event) => event.version > revision);
     this.#order.length -= forgotten.length;

@@ -1,9 +1,11 @@
-/** So that rejections that nobody handles are told, and messages of other threads arrive. */
+/**
+ * Yield to the event loop this often, so that unhandled rejections are reported and messages from other threads arrive.
+ */
 const TICKS_PER_TURN = 1_000;
 
 /**
- * Lets everything run that is ready, at a fifth of the cost of an immediate: what is put off to the
- * next tick by a microtask runs when no microtask is left.
+ * Returns a function that waits until all pending microtasks have run, at a fifth of the cost of `setImmediate`. A
+ * `nextTick` callback that is queued from a microtask runs only when no microtask is left.
  */
 export function byTicks(): () => Promise<void> {
   let ticks = 0;

@@ -6,19 +6,19 @@ import type { World } from './world.ts';
 /** The server's side of one watch. */
 export interface OpenWatch {
   readonly name: string;
-  /** Says nothing any more, and does not end either. */
+  /** Stops sending events without closing the connection. */
   silence(): void;
   /** The connection breaks. */
   cut(): void;
-  /** Silent for long enough: the client's machine finds out that there is no connection any more. */
+  /** Makes the client notice, by a TCP timeout, that a silent connection is gone. */
   reset(): void;
-  /** The last events are told once more, in their order. */
+  /** Sends the last `count` events again, in order. */
   repeat(count: number): void;
-  /** The server gives up, as the version is too old. */
+  /** Ends the watch with 410, because its version is too old. */
   expire(): void;
 }
 
-/** What a server says to one watch arrives in order, later, or never. */
+/** The connection of one watch. Events arrive in order, with a delay, or never. */
 export class WatchConnection implements OpenWatch {
   readonly name: string;
   readonly stream: VirtualStream;
@@ -31,7 +31,7 @@ export class WatchConnection implements OpenWatch {
   #silent = false;
   #lastAt = 0;
 
-  /** @param lastLines - what to tell once more if so many events are repeated */
+  /** @param lastLines - returns the last `count` events, for {@link repeat} */
   constructor(
     parts: { world: World; host: Host; server: ApiServer; open: Set<OpenWatch> },
     name: string,
@@ -48,7 +48,7 @@ export class WatchConnection implements OpenWatch {
     this.#onClose = [parts.server.onEnd(() => this.cut())];
   }
 
-  /** Calls `end` as soon as nothing is to be said any more. */
+  /** Calls `end` as soon as the watch sends no more events. */
   onClose(end: () => void): void {
     if (this.#silent) end();
     else this.#onClose.push(end);
@@ -58,7 +58,7 @@ export class WatchConnection implements OpenWatch {
     this.#deliver(() => this.stream.push(`${line}\n`));
   }
 
-  /** In order. */
+  /** Ends the stream normally. */
   finish(): void {
     this.#deliver(() => this.stream.finish());
   }
@@ -85,7 +85,7 @@ export class WatchConnection implements OpenWatch {
     this.fail(410, 'too old resource version');
   }
 
-  /** The server tells of an error, and that is all. */
+  /** Sends an ERROR event and ends the stream. */
   fail(code: number, message: string): void {
     const object = { kind: 'Status', status: 'Failure', code, message };
     this.say(JSON.stringify({ type: 'ERROR', object }));
@@ -98,7 +98,7 @@ export class WatchConnection implements OpenWatch {
     time.schedule(this.#lastAt - time.now, () => {
       if (this.#silent) return;
       if (this.#host.cut) {
-        // What does not get through breaks the connection, and nobody is told.
+        // An undeliverable event breaks the connection, and neither side is notified.
         this.silence();
         this.#world.broken.add(this);
       } else {

@@ -9,10 +9,10 @@ import { WatchConnection, type OpenWatch } from './watch-connection.ts';
 import type { World } from './world.ts';
 
 const BOOKMARK_EVERY_MS = 60_000;
-/** How many of the last events of all Leases a server keeps: as few as Kubernetes keeps at least. */
+/** Number of events, across all Leases, in the watch cache. This is the minimum that Kubernetes keeps. */
 const CACHED_EVENTS = 100;
 
-/** Opens the watch of one name; a `WatchStream` follows it with the network's latency. */
+/** Opens a watch on one Lease. Its `WatchStream` delivers events with the network's latency. */
 export function openWatch(
   world: World,
   host: Host,
@@ -40,7 +40,7 @@ export function openWatch(
     return done(connection.stream, world.controlPlane.wall());
   }
   if (isFromNow) {
-    // A cache that is behind begins with what it has, and tells the rest later.
+    // A lagging cache starts with its stale state, and sends the newer events afterwards.
     const events = store.eventsOf(name);
     const known = events.length - (server.lag > 0 ? Math.min(world.cacheLag, events.length) : 0);
     const last = events[known - 1];

@@ -18,18 +18,18 @@ import { FIRST_REVISION, LeaseStore } from './store.ts';
 import { byTicks } from './ticks.ts';
 import type { OpenWatch } from './watch-connection.ts';
 
-/** What a compare-and-swap protects, as long as a number of a version is given out once. */
+/** Invariants that rely on compare-and-swap, and so hold only while resourceVersions are never reused. */
 const BY_VERSION = new Set(['kept', 'dropped']);
-/** After a restore of etcd two may hold for a ttl: of the longest, by the slowest clock. */
+/** How long two holders are allowed after an etcd restore: the longest TTL, by the slowest clock. */
 const RESTORE_MS = 10_000;
 
 export interface WorldOptions {
   readonly seed?: number;
-  /** Whether the server knows `sendInitialEvents`. */
+  /** Whether the API server supports `sendInitialEvents`. */
   readonly watchList?: boolean;
-  /** Whether etcd can be asked for its progress, which the server needs for some watches. */
+  /** Whether etcd supports progress requests, which the API server needs for some watches. */
   readonly watchProgress?: boolean;
-  /** Whether a proxy keeps for itself all that watches tell. */
+  /** Whether a proxy buffers watch responses, so that no event arrives. */
   readonly buffersWatches?: boolean;
 }
 
@@ -39,11 +39,11 @@ export class World {
   readonly controlPlane = new ControlPlane(this.time);
   readonly store = new LeaseStore(() => this.controlPlane.wall());
   readonly random: Random;
-  /** Between processes. */
+  /** The connections between processes. */
   readonly connections: Connections;
-  /** Which process writes to an embedded API server at this moment; none if somebody else does. */
+  /** The process that is writing to an embedded API server at this moment; undefined for other writers. */
   writer: string | undefined;
-  /** By how many changes of a Lease the server's cache is behind. */
+  /** By how many writes of a Lease the API server's cache lags. */
   cacheLag = 0;
   readonly watchList: boolean;
   readonly watchProgress: boolean;
@@ -56,30 +56,30 @@ export class World {
   readonly progress = new Progress((name) => this.invariants.isRelied(name));
   readonly #futile = new FutileRequests();
   readonly #resources = new Map<string, FencedResource>();
-  /** What was done to the world, for the timeline. */
+  /** Injected faults and other actions, for the timeline. */
   readonly notes: { readonly at: number; readonly line: string }[] = [];
-  /** How many of each kind have befallen. */
+  /** Number of injected faults by kind. */
   readonly faults = new Map<string, number>();
-  /** Acquisitions, tries and campaigns that are over, whatever became of them. */
+  /** Number of finished acquisitions, tries and campaigns, successful or not. */
   operations = 0;
-  /** To what locks protect: how many were accepted, and refused as a later holder had written. */
+  /** Number of writes to protected resources that were accepted, or rejected because a later holder had written. */
   readonly writes = { accepted: 0, refused: 0 };
   /** When etcd was last restored. */
   restoredAt = -Infinity;
-  /** When the last request was done that something had gone wrong with. */
+  /** When the last request with an injected fault reached the server. */
   lastLanding = 0;
   /** Watches from an older version are answered with 410. */
   compactedBefore = 0;
-  /** Watches whose connection is gone, which their clients do not know yet. */
+  /** Watches whose connection is broken, which their clients have not noticed yet. */
   readonly broken = new Set<OpenWatch>();
-  /** At any await, for how long the process stands still there. */
+  /** Called at each `await`; returns how long the process stalls there, in ms. */
   hesitation: (() => number) | undefined;
-  /** Milliseconds of one way. */
+  /** Returns the one-way network latency, in ms. */
   latency: () => number = () => 1;
   readonly #injected: ((request: SentRequest) => Fault | undefined)[] = [];
   readonly #seed: number;
   #broken: Error | undefined;
-  /** How many restores of etcd have not been digested yet. */
+  /** Number of etcd restores whose grace period has not ended. */
   #restores = 0;
 
   constructor(options: WorldOptions = {}) {
@@ -105,7 +105,7 @@ export class World {
     return process;
   }
 
-  /** What the lock or election of this name protects. */
+  /** Returns the resource that the lock or election with this name protects. */
   resource(name: string): FencedResource {
     let resource = this.#resources.get(name);
     if (!resource) this.#resources.set(name, (resource = new FencedResource(name)));
@@ -116,7 +116,7 @@ export class World {
     return this.#resources.values();
   }
 
-  /** Asks `choose` what goes wrong with each request, until the returned function is called. */
+  /** Calls `choose` to pick a fault for each request, until the returned function is called. */
   inject(choose: (request: SentRequest) => Fault | undefined): () => void {
     this.#injected.push(choose);
     return () => {
@@ -125,7 +125,7 @@ export class World {
     };
   }
 
-  /** The fault befalls the first request that `matches`; `then` is called when it is sent. */
+  /** Injects the fault into the first request that `matches`, and calls `then` when that request is sent. */
   injectOnce(
     matches: (request: SentRequest) => boolean,
     fault: Fault,
@@ -151,12 +151,12 @@ export class World {
     return undefined;
   }
 
-  /** @internal The server has done the request. */
+  /** @internal Called when the server has handled the request. */
   landed(request: SentRequest): void {
     if (request.fault) this.lastLanding = this.time.now;
   }
 
-  /** @internal A Lease was written. */
+  /** @internal Checks the invariants for a write of a Lease. */
   judge(write: Write): void {
     const { process } = write;
     if (this.restoredAt > -Infinity) this.registry.renewed(write);
@@ -166,26 +166,27 @@ export class World {
     try {
       judgeWrite(write, this.registry);
     } catch (error) {
-      // etcd gives out the numbers of versions again: a write may meet another one than it was decided on.
+      // After a restore, etcd reuses versions, so a compare-and-swap may succeed on a different state than it was based
+      // on.
       const isOfRepeated = error instanceof Violation && BY_VERSION.has(error.invariant);
       if (!isOfRepeated || this.restoredAt === -Infinity) this.fail(error);
     }
   }
 
-  /** @internal The process knows what became of it, or that it does not. */
+  /** @internal Called when the process has received a response, or its request has failed. */
   answered({ process, verb, name }: SentRequest, isDone: boolean): void {
     if (isDone && !READS.has(verb)) return;
     this.check(() => this.#futile.sent(`${process} ${verb} ${name}`, this.time.now));
   }
 
-  /** Connections that are gone are found to be so. */
+  /** Resets all broken connections, so that their processes notice. */
   mend(): void {
     for (const watch of this.broken) watch.reset();
     this.broken.clear();
     this.connections.mend();
   }
 
-  /** etcd is restored from a backup of this revision, and the API servers before it start anew. */
+  /** Restores etcd from a backup of this revision, and restarts the API servers. */
   restore(revision: number): void {
     const { servers } = this.controlPlane;
     for (const server of servers) server.stop();
@@ -201,12 +202,12 @@ export class World {
     });
   }
 
-  /** The run is over: something that must hold does not. For code that nobody awaits. */
+  /** Fails the run with this error. For code that is not awaited, and so cannot throw. */
   fail(error: unknown): void {
     this.#broken ??= error instanceof Error ? error : new Error(String(error));
   }
 
-  /** Looks whether something holds that must: if that throws, the run is over. */
+  /** Runs an invariant check, and fails the run if it throws. */
   check(judge: () => void): void {
     try {
       judge();
@@ -215,7 +216,7 @@ export class World {
     }
   }
 
-  /** A fault of this kind befalls somebody. */
+  /** Counts an injected fault, and adds it to the timeline. */
   befall(kind: string, whom: string): void {
     this.count(kind);
     this.note(whom, `* ${kind}`);
@@ -229,7 +230,7 @@ export class World {
     this.faults.set(kind, (this.faults.get(kind) ?? 0) + 1);
   }
 
-  /** The requests on a lock since the last call, as `process verb`. */
+  /** The requests for a Lease from index `since` on, each as `process verb`. */
   requestsOn(name: string, since = 0): string[] {
     return this.requests
       .slice(since)
@@ -252,7 +253,7 @@ export class World {
       .map((key) => key.slice(prefix.length));
   }
 
-  /** What locks protect is restored too: fences of before are higher than those after it. */
+  /** Resets the protected resources after an etcd restore, because new fences are lower than the old ones. */
   #forgetFences(): void {
     for (const { accepted, refused } of this.resources) {
       this.writes.accepted += accepted;
