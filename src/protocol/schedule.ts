@@ -134,7 +134,7 @@ export function parseSchedule(lease: Lease): ScheduleRecord {
     } catch (cause) {
       throw new LeaseholdError(
         'UNREADABLE_RECORD',
-        `annotation ${key} of Lease ${name} cannot be read, and nothing runs by this schedule: find out who wrote it, and correct it. Without it a tick may run twice`,
+        `annotation ${key} of Lease ${name} cannot be read, and the job does not run: find out who wrote it, and correct it. Without it a tick may run twice`,
         { cause },
       );
     }
@@ -219,7 +219,7 @@ function runOf(fields: Fields): RunEntry {
 
 function lastOf(fields: Fields): LastRun {
   const outcome = RUN_OUTCOMES.find((known) => known === fields.outcome);
-  if (!outcome) throw new TypeError('its outcome is none');
+  if (!outcome) throw new TypeError('its outcome is missing or unknown');
   return {
     tick: moment(fields.tick),
     began: moment(fields.began),

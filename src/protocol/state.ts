@@ -143,7 +143,7 @@ export function count(text: string | undefined): number | undefined {
 export function unreadableState(name: string): LeaseholdError {
   return unreadable(
     name,
-    `cannot be read: correct its annotation ${STATE_ANNOTATION}. Without the Lease it would begin anew, and a counter would repeat its numbers`,
+    `cannot be read: correct its annotation ${STATE_ANNOTATION}. Without the Lease the state would be reset, and a counter would repeat its numbers`,
   );
 }
 

@@ -279,7 +279,7 @@ export class WatchedSession {
     if (!lease || since === undefined || lease.metadata.uid !== this.uid) return;
     if (heartbeat(lease, this.uid) !== this.#sighting.seen) return;
     if (!isSession(lease)) {
-      const detail = 'an entry names it as its session and it has not the role of one';
+      const detail = 'an entry refers to it as a session, but it does not have the role session';
       this.#parts.observe({ type: 'unreadable', lease: this.name, detail });
       return;
     }

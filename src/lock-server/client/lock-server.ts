@@ -151,6 +151,6 @@ function refuseLockDelay({ lockDelay }: Pick<SemaphoreOptions, 'lockDelay'>): vo
 
 function cannotResize(): Promise<void> {
   const message =
-    'a lock server knows only the number of permits that programs state: change it in all of them';
+    'a semaphore of a lock server cannot be resized: change the number of permits in all programs that use it';
   return Promise.reject(invalid(message));
 }

@@ -190,7 +190,10 @@ export class Seat {
       this.#isHeard = true;
       this.confirmed(this.#helloAt, epoch);
       for (const number of lost)
-        this.#lost(number, 'another server has taken over, and did not hear of it in time');
+        this.#lost(
+          number,
+          'another server has taken over, and this client did not report the hold in time',
+        );
       for (const want of this.#leftOut) this.#over(want, true);
       this.#leftOut = [];
       // Resend pending downgrades: the request or its response may have been lost.

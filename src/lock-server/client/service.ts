@@ -164,13 +164,13 @@ export class Service {
     const why =
       this.#servers?.known === undefined
         ? (this.#servers?.refusal?.message ??
-          'this process has not yet found out at the API server which servers there are')
+          'this process has not yet read the list of servers from the API server')
         : links.length === 0
-          ? 'no server of this name runs in the namespace: see why its Pods do not, or docs/lock-server.md#install'
+          ? 'no server of this name runs in the namespace: check its Pods, or see docs/lock-server.md#install'
           : trouble !== undefined
             ? `${endpoint?.address ?? ''} cannot be used: ${trouble}`
             : this.#seats.every(({ link }) => link)
-              ? 'its servers hang, or had too little time'
+              ? 'its servers hang, or the timeout was too short'
               : 'its servers are taking over from others';
     return new LeaseholdError(
       'SERVER_UNREACHABLE',
@@ -226,7 +226,7 @@ export class Service {
     const { length } = JSON.stringify(question);
     if (length > MOST_QUESTION) {
       throw invalid(
-        `lock servers read questions of at most ${String(MOST_QUESTION)} characters: this one has ${String(length)}, with its names and reasons`,
+        `lock servers accept queries of at most ${String(MOST_QUESTION)} characters: this one has ${String(length)}, including its lock name and reason`,
       );
     }
     const { clock } = this.context.parts;
@@ -374,6 +374,6 @@ export class Service {
     const heard = await Promise.all(links.map((link) => link.end()));
     // If the client never requested a lock, no server can have a hold for it.
     if (this.#wants === 0 || (isClean && !heard.includes(false))) attempt.gone();
-    else attempt.disown('a lock server may still count what it held');
+    else attempt.disown('a lock server may still have holds of this session');
   }
 }

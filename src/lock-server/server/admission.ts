@@ -87,7 +87,8 @@ export class Admission {
     const waiting = this.#waiting.get(connection);
     if (waiting) {
       if (waiting.length < MOST_WAITING) waiting.push(message);
-      else connection.refuse('the client says too much before the server can answer');
+      else
+        connection.refuse('the client sent too many messages while waiting for its registration');
       return false;
     }
     if (!asksForLocks(message)) return true;

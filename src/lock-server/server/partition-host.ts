@@ -127,7 +127,7 @@ export class Host implements ConnectionOwner {
     this.#strangers.add(connection);
     const limit = this.#exceededLimit();
     if (this.#isClosed) {
-      connection.refuse('the server ends');
+      connection.refuse('the server is shutting down');
     } else if (limit !== undefined) {
       this.#counts.refused += 1;
       // At the limit, evict the oldest unauthenticated connection, so that idle connections cannot lock out clients.
@@ -236,13 +236,13 @@ export class Host implements ConnectionOwner {
   message(connection: Connection, message: FromClient): void {
     const [kind] = message;
     if (kind === 'hi') {
-      if (connection.isIntroduced) connection.refuse('the client has said before who it is');
+      if (connection.isIntroduced) connection.refuse('the client has already sent its credentials');
       else void this.#greet(connection, message);
       return;
     }
     const client = this.#clientOf(connection);
     if (!client) {
-      connection.refuse('the first message must say who the client is');
+      connection.refuse('the first message must identify the client');
       return;
     }
     switch (kind) {
@@ -319,21 +319,21 @@ export class Host implements ConnectionOwner {
     }
     const { clock, ttl } = this.#options;
     if (!(await this.#reads.take(ttl, undefined))) {
-      connection.refuse('too many clients come at once');
+      connection.refuse('too many clients are connecting at once');
       return;
     }
     try {
       const isGenuine = !connection.isOver && (await this.#options.isGenuine(session, uid, secret));
       if (!isGenuine) connection.refuse(`session ${session} does not exist, or has another secret`);
     } catch {
-      connection.refuse('the API server cannot be asked for the session of the client');
+      connection.refuse('the session of the client cannot be read from the API server');
     } finally {
       this.#reads.end();
     }
     if (connection.isOver) return;
     const known = this.#clients.get(session);
     if (known && (known.uid !== uid || known.number >= number)) {
-      connection.refuse('a later connection of this client is known');
+      connection.refuse('this client has a newer connection');
       return;
     }
     known?.unwatch();

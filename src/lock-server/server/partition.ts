@@ -188,11 +188,11 @@ export class Partition {
     const { limits } = this.#options;
     const limit =
       mine.size >= limits.ofClient
-        ? `this client holds and waits for ${String(limits.ofClient)} locks of this part of the server`
+        ? `this client holds and waits for ${String(limits.ofClient)} locks in this partition`
         : lock.queue.length >= limits.ofLock
           ? `${String(limits.ofLock)} callers wait for the lock`
           : this.entries >= limits.ofPartition
-            ? `this part of the server has ${String(limits.ofPartition)} holders and waiters`
+            ? `this partition has ${String(limits.ofPartition)} holders and waiters`
             : this.#options.isOutOfMemory?.()
               ? 'connections and locks use all the memory of the server'
               : undefined;
@@ -358,7 +358,7 @@ export class Partition {
     if (!mayHold({ holders: later }, mode, weight, of)) return false;
     while (!mayHold(lock, mode, weight, of)) {
       const oldest = lock.holders.reduce((one, other) => (isBefore(other, one) ? other : one));
-      this.take(oldest, 'somebody was granted it later');
+      this.take(oldest, 'another client has a later grant of it');
     }
     const entry = this.#add(client, claim, false);
     Object.assign(entry, { epoch, counter, holds: true });

@@ -5,16 +5,16 @@ import { render, renderFailure } from './report.ts';
 
 const usage = `Usage: npm run sim -- [--seed <n>] [--seeds <n>]
 
-Runs the shipped code in virtual time while everything fails, and exits with 1 if something does not hold that must, and with 2
-on any other error.
+Runs the library in virtual time under injected faults. Exits with 1 if an
+invariant is violated, and with 2 on any other error.
 
-  --seed <n>        the first seed; 1 unless told. Alone, replays exactly that one
-  --seeds <n>       how many
-  --operations <n>  until so many lock operations are done
-  --minutes <n>     for so many minutes
-  --scenario <name> only that one; each seed has its own unless told
-  --workers <n>     over so many threads; 1 unless told
-  --lines <n>       how many lines of the timeline to print; 200 for one seed, 40 for several unless told
+  --seed <n>        the first seed (default 1); alone, replays only that seed
+  --seeds <n>       number of seeds
+  --operations <n>  stop after this many lock operations
+  --minutes <n>     stop after this many minutes
+  --scenario <name> run only this scenario (default: chosen by the seed)
+  --workers <n>     number of threads (default 1)
+  --lines <n>       timeline lines to print (default 200; 40 with --seeds)
 `;
 
 const { values } = parseArgs({

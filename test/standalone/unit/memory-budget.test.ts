@@ -17,11 +17,14 @@ describe('the memory limit of a lock server', () => {
     expect(() => memoryLimitOf(flag)).toThrow(/^--memory-limit must be an amount such as 512Mi/);
   });
 
-  it.for([160, 256, 512, 800, 1_024, 4_096])('of %d MiB covers the maximum number of sockets', (mebibytes) => {
-    const { maxSockets } = new MemoryBudget(mebibytes * MIB);
-    // A server with 10,000 clients was measured at 800 MiB, and an idle one at 100 MiB.
-    expect(100 + (maxSockets * 700) / 10_000).toBeLessThan(mebibytes);
-  });
+  it.for([160, 256, 512, 800, 1_024, 4_096])(
+    'of %d MiB covers the maximum number of sockets',
+    (mebibytes) => {
+      const { maxSockets } = new MemoryBudget(mebibytes * MIB);
+      // A server with 10,000 clients was measured at 800 MiB, and an idle one at 100 MiB.
+      expect(100 + (maxSockets * 700) / 10_000).toBeLessThan(mebibytes);
+    },
+  );
 
   it('allows over 100 connections when very low, and at most 10,000 when unlimited', () => {
     expect(new MemoryBudget(64 * MIB).maxConnections).toBeGreaterThan(100);

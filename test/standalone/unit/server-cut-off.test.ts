@@ -78,7 +78,7 @@ describe('a lock server outside of the cluster', () => {
   });
 
   it.each([
-    ['others run outside, too', [server('10.0.0.7:7118', null)], []],
+    ['the other servers also run outside of the cluster', [server('10.0.0.7:7118', null)], []],
     ['one Pod can be reached', [server('a:1', 'a'), server('b:1', 'b')], ['b:1']],
     ['the Pods have died', [server('a:1', 'a', -1)], []],
   ])('keeps running if %s', async (_, servers, reachable) => {

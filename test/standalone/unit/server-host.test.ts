@@ -274,7 +274,7 @@ describe('connection handling in a lock server', () => {
     server.host.close();
     expect(server.connect()).toMatchObject({
       isOpen: false,
-      heard: [['refused', 'the server ends']],
+      heard: [['refused', 'the server is shutting down']],
     });
   });
 });

@@ -37,7 +37,13 @@ describe('the address of a lock server', () => {
     '[[fd00::7]]:7118',
     '[host:7118]:7118',
     '[fd00::7',
-    ...['10.0.0.7,fd00::7', 'https://orders-0:7118', 'orders_0..', '-a', 'a b', '0x7f.1', '1'],
+    '10.0.0.7,fd00::7',
+    'https://orders-0:7118',
+    'orders_0..',
+    '-a',
+    'a b',
+    '0x7f.1',
+    '1',
   ])('rejects %j', (text) => {
     expect(parseAddress(text)).toBeUndefined();
   });

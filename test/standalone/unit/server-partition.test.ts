@@ -97,12 +97,16 @@ describe('conflicting claims during recovery', () => {
     ['third', 'stale', 'second'],
     ['second', 'third', 'stale'],
   ];
-  it.each(orders)('evict only holds that conflict with later grants, in hello order %s, %s, %s', (...order) => {
-    const { partition } = after();
-    for (const client of order) partition.hello(client, [claims.get(client) ?? permits(1, 0)], []);
-    const holders = partition.locks.get('slots')?.holders.map(({ client }) => client);
-    expect(holders?.sort()).toEqual(['second', 'third']);
-  });
+  it.each(orders)(
+    'evict only holds that conflict with later grants, in hello order %s, %s, %s',
+    (...order) => {
+      const { partition } = after();
+      for (const client of order)
+        partition.hello(client, [claims.get(client) ?? permits(1, 0)], []);
+      const holders = partition.locks.get('slots')?.holders.map(({ client }) => client);
+      expect(holders?.sort()).toEqual(['second', 'third']);
+    },
+  );
 
   it('keep the lock registered when its only holder is evicted by a later claim', () => {
     const { partition } = after();

@@ -134,7 +134,7 @@ describe('a client of lock servers', () => {
     const { time, a: client } = new ServerWorld();
     client.host.cut = true;
     const trying = client.server('orders').lock('a').tryAcquire();
-    await expect(time.settled(trying)).rejects.toThrow(/at the API server/);
+    await expect(time.settled(trying)).rejects.toThrow(/from the API server/);
   });
 
   it('skips a server whose member entry is malformed, and reports it once', async () => {

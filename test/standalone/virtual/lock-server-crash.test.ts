@@ -101,12 +101,12 @@ describe('after the crash of a lock server', () => {
 });
 
 const FAULTS: readonly [string, Fault][] = [
-  ['refused by a webhook', { kind: 'refuse', status: 403, message: 'denied by a policy' }],
-  ['one too many', { kind: 'refuse', status: 429 }],
-  ['not done, with an error', FAILS],
-  ['done, with an error', { kind: 'fail', status: 500, done: true }],
-  ['done, and its answer lost', { kind: 'lose-answer', after: 100 }],
-  ['done late', { kind: 'late', after: 100, lands: 3_000 }],
+  ['rejected by a webhook', { kind: 'refuse', status: 403, message: 'denied by a policy' }],
+  ['rejected with 429', { kind: 'refuse', status: 429 }],
+  ['not applied, with a 5xx response', FAILS],
+  ['applied, with a 5xx response', { kind: 'fail', status: 500, done: true }],
+  ['applied, with its response lost', { kind: 'lose-answer', after: 100 }],
+  ['applied after a timeout', { kind: 'late', after: 100, lands: 3_000 }],
 ];
 
 describe('the list of clients in the Lease of a partition', () => {
@@ -176,27 +176,30 @@ it.each([
   ['without a ttl', / ttl=\d+/, ' ttl='],
   ['with a negative ttl', / ttl=\d+/, ' ttl=-5'],
   ['without an epoch', / epoch=\d+/, ' epoch='],
-  ['without a list of clients that can be read', /$/, ' clients=,'],
-])('a lock never has two holders after a takeover from a partition Lease %s', async (_, part, damage) => {
-  const { world, time, first, a, b, held } = await occupied({ ttl: 20 });
-  first.process.crash();
-  world.cutOff(a);
-  world.told = world.told.replace(part, damage);
-  const second = world.serve('second');
-  let isHeldByTwo = false;
-  void acquire(b).then(() => (isHeldByTwo = held.valid));
-  await time.advance(120_000);
-  expect(isHeldByTwo).toBe(false);
-  expect(held.valid).toBe(false);
-  expect(second.process.events.some(({ type }) => type === 'shard-started')).toBe(true);
-});
+  ['with a malformed client list', /$/, ' clients=,'],
+])(
+  'a lock never has two holders after a takeover from a partition Lease %s',
+  async (_, part, damage) => {
+    const { world, time, first, a, b, held } = await occupied({ ttl: 20 });
+    first.process.crash();
+    world.cutOff(a);
+    world.told = world.told.replace(part, damage);
+    const second = world.serve('second');
+    let isHeldByTwo = false;
+    void acquire(b).then(() => (isHeldByTwo = held.valid));
+    await time.advance(120_000);
+    expect(isHeldByTwo).toBe(false);
+    expect(held.valid).toBe(false);
+    expect(second.process.events.some(({ type }) => type === 'shard-started')).toBe(true);
+  },
+);
 
 describe('a new lock service', () => {
   const isCreate = on('server', 'create', PARTITION);
 
   it.each<[string, Fault]>([
     ...FAULTS,
-    ['refused by a quota', { kind: 'refuse', status: 409, reason: 'Conflict' }],
+    ['rejected by a quota', { kind: 'refuse', status: 409, reason: 'Conflict' }],
   ])('grants locks without a recovery delay if a CREATE is %s', async (_, fault) => {
     const { world, time } = new ServerWorld();
     world.injectOnce(isCreate, fault);

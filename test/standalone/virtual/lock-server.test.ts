@@ -83,8 +83,8 @@ describe('a lock server', () => {
   });
 
   it.each<[string, (server: TestProcess, holder: TestProcess) => void, Duration]>([
-    ['that closes does not wait for servers that are gone', (server) => server.crash(), '4s'],
-    ['that reaches nobody closes before it is killed', (_, holder) => holder.disconnect(), '15s'],
+    ['does not wait for crashed servers when it closes', (server) => server.crash(), '4s'],
+    ['without a network finishes closing within 15 s', (_, holder) => holder.disconnect(), '15s'],
   ])('a client %s', async (_, fault, within) => {
     const [server, holder] = [cluster.server('orders'), cluster.process('holder')];
     await cluster.settled(lockOf(holder).acquire());
@@ -216,7 +216,7 @@ function told({ events }: TestProcess): string[] {
 }
 
 const NONE = expect.stringMatching(
-  /^orders: lock server orders does not answer: no server of this name runs .*: see why its Pods do not/,
+  /^orders: lock server orders does not answer: no server of this name runs .*: check its Pods/,
 ) as string;
 
 describe('an unreachable lock server', () => {

@@ -66,8 +66,8 @@ describe('a lock server', () => {
   });
 
   it.each([
-    ['passes on whom it still awaits after a crash', false],
-    ['lists nobody if it does not know whom it awaits after a crash', true],
+    ['keeps unreported clients on the list if it hands over during a recovery', false],
+    ['writes no client list if it hands over during a recovery without a list', true],
   ])('%s', async (_, isListLost) => {
     const { world, time, first, a, b, held } = await occupied();
     const next = acquire(b);
@@ -124,8 +124,8 @@ describe('a lock server', () => {
   });
 
   it.each([
-    ['is released before its waiter has found the next owner', 100],
-    ['is released after that', 2_000],
+    ['is released before its waiter has reconnected', 100],
+    ['is released after its waiter has reconnected', 2_000],
   ])('keeps the queue order across a handover if the lock %s', async (_, heldFor) => {
     const { world, time, connections, first, b, held } = await occupied();
     const order: string[] = [];

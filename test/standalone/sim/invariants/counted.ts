@@ -45,10 +45,11 @@ export class Counted {
       if (from < reached) throw this.#wrong(`${String(to)} of ${who} overlaps`);
       reached = to;
     }
-    if (value < reached) throw this.#wrong(`${String(value)}, and told was ${String(reached)}`);
+    if (value < reached)
+      throw this.#wrong(`${String(value)}, but an acknowledged value was ${String(reached)}`);
     for (const [who, { written, acknowledged, possible }] of this.#accounts) {
       if (written >= acknowledged && written <= acknowledged + possible) continue;
-      const told = `was told of ${String(acknowledged)}, ${String(possible)} unknown`;
+      const told = `${String(acknowledged)} acknowledged, ${String(possible)} unknown`;
       throw this.#wrong(`${who} wrote ${String(written)}, ${told}`);
     }
   }

@@ -10,9 +10,10 @@ import { failureOf, tryOut, type Verdict } from './trial.ts';
 
 const usage = `Usage: npm run mutants -- [<name>...] [--workers <n>]
 
-Runs the simulator on the shipped code less one safety rule, for each rule or for those named.
+Removes one safety rule at a time from the code, and checks that the simulator
+or a test detects it. Runs all mutants, or only the named ones.
 
-  --workers <n>     how many at once; 2 unless told
+  --workers <n>     number of concurrent mutants (default 2)
 `;
 
 interface Tried {

@@ -128,7 +128,7 @@ class Doubtful {
     this.#standing.set(lock, since);
     if (time.now - since <= MOST_STANDING_MS) return;
     const ids = record.holders.map(({ id }) => id).join(', ');
-    throw new Violation('stuck', `${lock} is held by ${ids}, for whom nobody stands`);
+    throw new Violation('stuck', `${lock} is held by ${ids}, which is not a current attempt`);
   }
 
   #stands(entry: Entry): boolean {

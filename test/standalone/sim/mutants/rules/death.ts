@@ -3,7 +3,7 @@ import type { Rules } from '../mutant.ts';
 export const death: Rules = {
   'blank-is-not-dead': {
     rule: 'Blank: the session is dead',
-    without: 'Waiters wait for a revoked session for ever.',
+    without: 'Waiters wait forever for a revoked session.',
     file: 'src/session/watched-session.ts',
     find: 'isBlank(lease) && isSession(lease)',
     replace: 'false',
@@ -11,7 +11,7 @@ export const death: Rules = {
   },
   'revoke-at-first-sight': {
     rule: "have not changed for a TTL on the observer's monotonic clock, since it first saw them",
-    without: 'A waiter revokes a session at once, while its owner relies on it.',
+    without: 'A waiter revokes a session immediately, while its owner relies on it.',
     file: 'src/session/watched-session.ts',
     find: 'since + this.#ttl + spread',
     replace: 'since + spread',
@@ -49,7 +49,7 @@ export const death: Rules = {
   },
   'death-by-resource-version': {
     rule: 'The `resourceVersion` does not count, as any label changes it',
-    without: 'If somebody labels a dead session again and again, nobody finds it dead.',
+    without: 'If a dead session is labeled repeatedly, its death is never detected.',
     file: 'src/protocol/session-lease.ts',
     find: "`${lease.spec?.holderIdentity ?? ''} ${lease.spec?.renewTime ?? ''}`",
     replace: "lease.metadata.resourceVersion ?? ''",
@@ -73,7 +73,7 @@ export const death: Rules = {
   'missing-is-dead': {
     rule: 'Missing, or with another `uid`: dead one TTL after a read has shown that',
     without:
-      'Somebody, or the garbage collector, deletes the session of a living holder. The next one holds at once, although the first is still valid.',
+      'The session of a live holder is deleted. The next waiter gets the lock immediately, although the first hold is still valid.',
     file: 'src/session/watched-session.ts',
     find: 'if (lease?.metadata.uid === this.uid) {',
     replace: `
@@ -87,7 +87,7 @@ export const death: Rules = {
   },
   'missing-without-a-read': {
     rule: 'dead one TTL after a read has shown that',
-    without: 'A false event of a watch makes a living session dead while nobody can read it.',
+    without: 'A false watch event makes a live session count as dead while it cannot be read.',
     file: 'src/session/watched-session.ts',
     find: "read || this.#sighting.seen !== 'missing'",
     replace: 'true',
@@ -96,7 +96,7 @@ export const death: Rules = {
   'void-ignored': {
     rule: 'Void: the session lists the attempt. Only that attempt is dead',
     without:
-      'A late request adds the entry of an attempt that is over, which blocks the lock as long as its process lives.',
+      'A delayed request adds the entry of a finished attempt, which blocks the lock as long as its process lives.',
     file: 'src/session/watched-session.ts',
     find: 'return this.#void.has(attempt);',
     replace: 'return this.#isDead() && this.#void.has(attempt);',
@@ -119,7 +119,7 @@ export const death: Rules = {
   },
   'lock-delay-ignored': {
     rule: "A holder's entry with `delay` stays for that long after a process first saw the death",
-    without: 'The next holder begins while requests of the dead one are still on their way.',
+    without: 'The next holder starts while requests of the dead holder are still in flight.',
     file: 'src/session/deaths.ts',
     find: '(session.deadFor ?? -1) >= lockDelayOf(entry)',
     replace: 'session.deadFor !== undefined',
@@ -162,7 +162,7 @@ export const death: Rules = {
   'dead-for-good': {
     rule: 'A death counts until an hour after the lock-delay; then the session is observed again',
     without:
-      'A restore of etcd brings back a session, and its process lives on. Others count it as dead, and drop each entry that it adds.',
+      'An etcd restore revives the session of a live process. Other processes still treat it as dead, and drop every entry that it adds.',
     file: 'src/session/deaths.ts',
     find: 'countedFor < FORGOTTEN_AFTER_MS',
     replace: 'true',

@@ -4,7 +4,7 @@ export const doubt: Rules = {
   'server-error-is-a-refusal': {
     rule: 'The outcome of a write without an answer (timeout, reset, 5xx) is unknown',
     without:
-      'The server stores a write after its own timeout, and the client takes it for not done.',
+      'The API server stores a write after its own timeout, but the client assumes that the write failed.',
     file: 'src/kube/transport/response.ts',
     find: 'status >= 400 && status < 500 && isStatus',
     replace: 'status >= 400 && isStatus',
@@ -13,7 +13,7 @@ export const doubt: Rules = {
   'unknown-release-is-done': {
     rule: 'is unknown / takes effect soon or never. The client reads again',
     without:
-      'A release never arrives, and the client takes it for done. The entry stays, and its session lives.',
+      'A release never arrives, but the client assumes that it succeeded. The entry stays, and its session is alive.',
     file: 'src/primitives/lock/release.ts',
     find: 'write: () => writeRelease(target, attempt, record, isOrderly)',
     replace: `
@@ -27,7 +27,7 @@ export const doubt: Rules = {
   'proxy-404-is-missing': {
     rule: 'Only a 4xx of the API server itself, 429 included, means "not done" / the 404 page of a proxy does not',
     without:
-      'A load balancer without backends answers 404. The client takes a lock for free, or its session for deleted.',
+      'A load balancer without backends responds with 404. The client assumes that a lock is free, or that its session was deleted.',
     file: 'src/kube/transport/response.ts',
     find: 'status === 429 || (status >= 400 && status < 500 && isStatus)',
     replace: 'status >= 400 && status < 500',
@@ -36,7 +36,7 @@ export const doubt: Rules = {
   'another-lease-is-an-answer': {
     rule: 'Only a Lease of the requested name means "done"',
     without:
-      'If answers are mixed up on the way, the client takes another Lease for the state of its lock.',
+      'If responses are mixed up, the client mistakes another Lease for the state of its lock.',
     file: 'src/kube/lease/lease-shape.ts',
     find: 'if (name !== undefined && metadata.name !== name) return `it is ${metadata.name}, not ${name}`;',
     replace: '',
@@ -53,7 +53,7 @@ export const doubt: Rules = {
   },
   'void-not-told': {
     rule: 'its session lists it in `leasehold.dev/void` and renews at once',
-    without: 'Nobody learns that the process has disowned the attempt.',
+    without: 'Other processes never learn that the attempt was abandoned.',
     file: 'src/session/session.ts',
     find: 'this.#void.size > 0',
     replace: 'false',
@@ -62,7 +62,7 @@ export const doubt: Rules = {
   'void-without-end': {
     rule: 'After 256 void attempts the process begins another session',
     without:
-      'Each renewal lists all attempts that were ever in doubt, until the API server refuses it.',
+      'Each renewal lists every attempt that ever had an unknown outcome, until the API server rejects the Lease as too large.',
     file: 'src/session/session.ts',
     find: 'const MOST_VOID = 256;',
     replace: 'const MOST_VOID = 1e9;',
@@ -70,7 +70,7 @@ export const doubt: Rules = {
   },
   'create-sent-again': {
     rule: 'Only a GET is repeated automatically',
-    without: 'The answer to the second CREATE leaves no doubt, but the first one may still arrive.',
+    without: 'The second CREATE gets a definite response, but the first one may still arrive.',
     file: 'src/primitives/lock/writes.ts',
     find: 'const outcome = await api.create({',
     replace: `
@@ -85,7 +85,7 @@ export const doubt: Rules = {
   'write-sent-twice': {
     rule: 'Only a GET is repeated automatically',
     without:
-      'The connection breaks, and the client sends the CREATE again. The refusal of the second one hides that the first one was stored.',
+      'The connection breaks, and the client resends the CREATE. Its rejection hides that the first CREATE was stored.',
     file: 'src/kube/transport/transport.ts',
     find: "request.method === 'GET' && isStaleSocket(outcome)",
     replace: 'isStaleSocket(outcome)',
@@ -102,7 +102,7 @@ export const doubt: Rules = {
   'conflict-met-without-end': {
     rule: 'Only after a conflict does it write again at once, if it knows the new state',
     without:
-      'If the client cannot read the new record, it asks to join the old one again and again, without a pause.',
+      'If the client cannot read the new record, it retries joining the old one in a hot loop.',
     file: 'src/primitives/lock/acquisition.ts',
     find: "if (read.kind !== 'done' && !isMissing(read)) await this.#untilRetry(read, 'read');",
     replace: '',
@@ -111,7 +111,7 @@ export const doubt: Rules = {
   'current-while-held-only': {
     rule: 'An attempt is current from before its first request until its release or cancellation is sent',
     without:
-      'A process has not noticed its grant yet, and disowns the attempt when a waiter asks. Then it holds.',
+      'A process that has not noticed its grant yet abandons the attempt when it is challenged, and then relies on the grant.',
     file: 'src/session/session.ts',
     find: 'if (this.#isOver(challenged))',
     replace: `
@@ -122,7 +122,8 @@ export const doubt: Rules = {
   },
   'own-stray-is-kept': {
     rule: 'A process voids entries of its own that it reads and that are not current',
-    without: 'The process waits for an entry of its own, as it challenges only others.',
+    without:
+      'The process waits behind its own stale entry, because it challenges only other processes.',
     file: 'src/session/sessions.ts',
     find: 'this.ownerOf(entry)?.disownIfOver(entry.id);',
     replace: `
@@ -136,7 +137,7 @@ export const doubt: Rules = {
   'no-challenge': {
     rule: "A waiter behind a living holder writes `leasehold.dev/challenge: <attempt id>` on the holder's session after 2 TTL",
     without:
-      'A restore or a person brings back an entry that its process has given up. It blocks the lock as long as that process lives.',
+      'An etcd restore or a manual edit brings back a released entry. It blocks the lock as long as its process lives.',
     file: 'src/primitives/lock/observation.ts',
     find: 'this.#challenge(found.record, living.length);',
     replace: '',
@@ -144,8 +145,7 @@ export const doubt: Rules = {
   },
   'challenge-by-the-first-only': {
     rule: '2 TTL later for each living waiter before it',
-    without:
-      'Three entries that were brought back are first in the queue, and the lock stands still for ever.',
+    without: 'Three restored stale entries are first in the queue, and the lock is stuck forever.',
     file: 'src/primitives/lock/observation.ts',
     find: 'this.#challenge(found.record, living.length);',
     replace: 'if (index < OBSERVED_WAITERS) this.#challenge(found.record, living.length);',
@@ -154,7 +154,7 @@ export const doubt: Rules = {
   'challenge-unanswered': {
     rule: 'At its next renewal the owner voids the attempt unless it is current',
     without:
-      'A restore or a person brings back an entry that its process has given up. It blocks the lock as long as that process lives.',
+      'An etcd restore or a manual edit brings back a released entry. It blocks the lock as long as its process lives.',
     file: 'src/session/session.ts',
     find: 'if (challenged !== undefined) this.#answer(challenged);',
     replace: '',
@@ -162,7 +162,7 @@ export const doubt: Rules = {
   },
   'challenge-voids-current': {
     rule: 'the owner voids the attempt unless it is current',
-    without: 'A holder that is asked goes on, but others count its entry as dead.',
+    without: 'A challenged holder keeps working, but other processes treat its entry as dead.',
     file: 'src/session/session.ts',
     find: 'this.#isOver(challenged)',
     replace: 'challenged.startsWith(this.suffix)',
@@ -170,8 +170,7 @@ export const doubt: Rules = {
   },
   'challenge-does-not-look': {
     rule: 'the owner reads the record, and has lost the lock if that does not name it',
-    without:
-      'A holder that does not watch its lock never learns that somebody has released it by force.',
+    without: 'A holder that does not watch its lock never learns that it was released by force.',
     file: 'src/primitives/lock/holder-entry.ts',
     find: 'grant.attempt.onChallenge = () => void this.#lookAgain();',
     replace: '',
@@ -180,7 +179,7 @@ export const doubt: Rules = {
   'challenge-of-the-next-attempt': {
     rule: 'the owner voids the attempt unless it is current',
     without:
-      'Somebody asks about an attempt that the process has not made yet. When it does, nobody counts it.',
+      'A challenge names a future attempt id. When the process later uses that id, other processes ignore the attempt.',
     file: 'src/session/session.ts',
     find: 'count <= this.#allocated',
     replace: 'count <= this.#allocated + 1',

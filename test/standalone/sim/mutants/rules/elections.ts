@@ -4,7 +4,7 @@ export const elections: Rules = {
   'election-takes-what-is-none': {
     rule: 'but never a Lease with a `leasehold.dev/role`',
     without:
-      "An election with the name of a counter takes the counter's Lease for a free one, and writes a leader into it.",
+      "An election with the name of a counter mistakes the counter's Lease for a free one, and writes a leader into it.",
     file: 'src/protocol/election-lease.ts',
     find: 'role === undefined',
     replace: "role !== 'session'",
@@ -13,7 +13,7 @@ export const elections: Rules = {
   'resign-whoever-leads': {
     rule: "nor another's `holderIdentity`",
     without:
-      'A late resignation blanks the Lease of the next leader, and a third one leads beside it.',
+      'A delayed resignation clears the Lease of the next leader, and a third candidate leads at the same time.',
     file: 'src/primitives/election/term-lease.ts',
     find: "if (!this.#isMine(lease)) return { result: 'released' };",
     replace: "if (!lease.spec?.holderIdentity) return { result: 'released' };",
@@ -21,7 +21,8 @@ export const elections: Rules = {
   },
   'take-over-the-latest-version': {
     rule: 'or takes it by compare-and-swap',
-    without: 'Two candidates take over, or one does from a leader that has just renewed.',
+    without:
+      'Two candidates both take over, or one takes over from a leader that has just renewed.',
     file: 'src/primitives/election/campaign.ts',
     find: 'const outcome = await (lease ? api.replace(next, limits) : api.create(next, limits));',
     replace: `
@@ -60,7 +61,7 @@ export const elections: Rules = {
   },
   'leader-seen-by-resource-version': {
     rule: 'after it has seen no renewal for the longer `leaseDuration`',
-    without: 'If somebody labels the Lease of a dead leader again and again, nobody takes over.',
+    without: 'If the Lease of a dead leader is labeled repeatedly, no candidate takes over.',
     file: 'src/primitives/election/observe.ts',
     find: "${renewTime ?? ''}`",
     replace: "${renewTime ?? ''} ${lease.metadata.resourceVersion ?? ''}`",
@@ -77,7 +78,8 @@ export const elections: Rules = {
   },
   'lost-take-over-from-sight': {
     rule: 'relies on its term until `sentAt` + `renewDeadline`',
-    without: 'A term that was won long ago counts from the moment in which the candidate finds it.',
+    without:
+      'The validity of a term that was won long ago is measured from when the candidate discovers it.',
     file: 'src/primitives/election/campaign.ts',
     find: 'isOver ? undefined : { lease, sentAt }',
     replace: '{ lease, sentAt: context.parts.clock.now() }',
@@ -86,7 +88,7 @@ export const elections: Rules = {
   'term-recognised-by-identity': {
     rule: 'relies on its term until `sentAt` + `renewDeadline`',
     without:
-      'A candidate finds its identity in the Lease, of a term that it has lost, and leads although others may take over.',
+      'A candidate finds its identity in the Lease from a term that it has lost, and leads although others may take over.',
     file: 'src/primitives/election/campaign.ts',
     find: "this.#doubtful.get(lease?.spec?.acquireTime ?? '')",
     replace: "this.#doubtful.get(lease?.spec?.acquireTime ?? '') ?? context.parts.clock.now()",
@@ -103,7 +105,7 @@ export const elections: Rules = {
   },
   'unsafe-times-accepted': {
     rule: '`leaseDuration` > `renewDeadline` > 1.2 × `retryPeriod` is enforced',
-    without: 'A leader goes on after another one may have taken over.',
+    without: 'A leader keeps leading after another candidate may have taken over.',
     file: 'src/primitives/election/options.ts',
     find: 'if (leaseDuration <= renewDeadline)',
     replace: 'if (false)',
@@ -128,7 +130,7 @@ export const elections: Rules = {
   'resigned-term-goes-on': {
     rule: '`holderIdentity` becomes empty, `leaseDurationSeconds` 1',
     without:
-      'The release of a leader is on its way, or stored, and the leader relies on its term until the answer.',
+      'A leader keeps relying on its term until the response to its release, although the release may already be stored.',
     file: 'src/primitives/election/term-lease.ts',
     find: 'await this.#tenure.end();',
     replace: '',
@@ -154,7 +156,7 @@ export const elections: Rules = {
   },
   'request-to-resign-ignored': {
     rule: 'At its next renewal the leader stops its work',
-    without: 'Nobody can ask a leader to resign.',
+    without: 'A leader ignores requests to resign.',
     file: 'src/primitives/election/term-lease.ts',
     find: 'if (request) owner.onRequest(request);',
     replace: '',
@@ -173,7 +175,7 @@ export const elections: Rules = {
   },
   'any-request-to-resign': {
     rule: 'A request for another term does not count',
-    without: 'A request to the last leader ends the term of the present one.',
+    without: 'A resign request for the previous leader ends the current term.',
     file: 'src/protocol/election-lease.ts',
     find: 'annotations[RESIGN_ANNOTATION] !== termOf(lease)',
     replace: 'annotations[RESIGN_ANNOTATION] === undefined',
@@ -181,7 +183,7 @@ export const elections: Rules = {
   },
   'value-of-whoever-led': {
     rule: 'count only if `leasehold.dev/term` names the present term',
-    without: 'Clients take the value of a former leader for that of the present one.',
+    without: "Clients mistake a former leader's published value for that of the current leader.",
     file: 'src/protocol/election-lease.ts',
     find: '|| annotations[TERM_ANNOTATION] !== exactTermOf(lease)',
     replace: '',
@@ -189,7 +191,7 @@ export const elections: Rules = {
   },
   'better-candidate-does-not-ask': {
     rule: 'A candidate asks a leader of lower priority to resign',
-    without: 'A candidate that is only a little better never leads.',
+    without: 'A candidate whose priority is only slightly higher never leads.',
     file: 'src/primitives/election/preemption.ts',
     find: 'priority >= this.#self.priority',
     replace: 'priority > this.#self.priority - 2',
@@ -206,7 +208,7 @@ export const elections: Rules = {
   'leader-without-a-priority-is-asked': {
     rule: 'It does not ask a leader without a priority',
     without:
-      'Candidates ask a leader of another library again and again, which does not understand that.',
+      'Candidates repeatedly send resign requests to a leader from another library, which ignores them.',
     file: 'src/primitives/election/preemption.ts',
     find: 'priority === undefined ||',
     replace: 'priority !== undefined &&',
@@ -222,7 +224,7 @@ export const elections: Rules = {
   },
   'sick-candidate-leads': {
     rule: 'An unhealthy process does not take the Lease',
-    without: 'A candidate leads that cannot do the work.',
+    without: 'An unhealthy candidate becomes the leader.',
     file: 'src/primitives/election/own-candidate.ts',
     find: 'this.#isChecked ? this.#healthySince : undefined',
     replace: 'this.#isChecked ? (this.#healthySince ?? this.#now) : undefined',

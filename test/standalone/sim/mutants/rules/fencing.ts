@@ -18,7 +18,7 @@ export const fencing: Rules = {
   },
   'fence-from-seen': {
     rule: 'A write based on version r grants with `fence` = r + 1',
-    without: 'A waiter gets a lower token than those who held the lock while it waited.',
+    without: 'A waiter gets a lower token than the processes that held the lock while it waited.',
     file: 'src/protocol/settle.ts',
     find: 'String(record.version + 1n)',
     replace: 'String(entry.seen ?? record.version + 1n)',
@@ -69,7 +69,7 @@ export const fencing: Rules = {
   'release-in-doubt-is-taken-back': {
     rule: 'It relies on the lock only while / it has not sent a release of a',
     without:
-      'The answer to a release is lost. The process passes the lock to its next caller, and then the release arrives.',
+      'The response to a release is lost. The process passes the lock to its next caller, and then the release takes effect.',
     file: 'src/primitives/lock/release.ts',
     find: 'attempt.leave();',
     replace: '',

@@ -28,7 +28,7 @@ export const groups: Rules = {
   },
   'shard-given-up-before-its-work-ends': {
     rule: 'releases the lock when its work has ended',
-    without: 'The next owner begins while the work of the last one still stops.',
+    without: "The next owner starts while the previous owner's work is still stopping.",
     file: 'src/primitives/shards/shard-worker.ts',
     find: 'await resultOf(() => this.#context.work(owned));',
     replace: 'await Promise.race([resultOf(() => this.#context.work(owned)), firstAbort(signal)]);',
@@ -37,7 +37,7 @@ export const groups: Rules = {
   'deadlock-by-old-renewals': {
     rule: 'sessions with three new renewals',
     without:
-      'A wait fails because of another one that has ended. The session lists that until its next renewal, and its entry may stay even longer.',
+      'A wait is rejected as a deadlock because of another wait that has ended, but that its session and entry still show.',
     file: 'src/primitives/lock/deadlock-watch.ts',
     find: 'const RENEWALS = 3;',
     replace: 'const RENEWALS = 0;',
@@ -45,7 +45,8 @@ export const groups: Rules = {
   },
   'deadlock-of-what-is-not-awaited': {
     rule: 'waits that keep their holds, and so none of kind `inside`',
-    without: 'A wait fails because of one that began inside a run, which continues without it.',
+    without:
+      'A wait is rejected as a deadlock because of a wait that started inside a run, although the run does not await it.',
     file: 'src/primitives/lock/deadlock-watch.ts',
     find: "other.kind !== 'inside' && !isLater(other)",
     replace: '!isLater(other)',
@@ -53,7 +54,7 @@ export const groups: Rules = {
   },
   'deadlock-ends-all-waits': {
     rule: 'so that one of each circle ends',
-    without: 'All waits of a circle fail, and begin again at the same time.',
+    without: 'All waits in a cycle fail, and restart at the same time.',
     file: 'src/primitives/lock/deadlock-watch.ts',
     find: 'compare(locks, other, wait) > 0',
     replace: 'false',

@@ -14,7 +14,7 @@ export const lockServers: Rules = {
   'server-answers-after-its-release': {
     rule: 'The owner stops answering. / Then it releases the lock',
     without:
-      'A server whose Pod was deleted by force releases its part of the locks, and still grants them while the next owner does.',
+      'A server whose Pod was force-deleted releases its partitions, and keeps granting their locks alongside the next owner.',
     file: 'src/lock-server/server/serve.ts',
     find: 'const isValid = (): boolean => owned.valid;',
     replace: 'const isValid = (): boolean => true;',
@@ -34,7 +34,7 @@ export const lockServers: Rules = {
   },
   'server-begin-forgets-the-names': {
     rule: 'keeps the names on the list, each with any lock',
-    without: 'If the next owner crashes, too, the one after it does not wait for clients.',
+    without: 'If the next owner crashes too, its successor does not wait for the clients.',
     file: 'src/lock-server/server/partition-term.ts',
     find: 'clients: stored?.clients && withAnyLock(stored.clients.keys()),',
     replace: 'clients: new Map(),',
@@ -42,7 +42,8 @@ export const lockServers: Rules = {
   },
   'server-serves-unnamed-clients': {
     rule: 'The Lease names a client before the server handles its first request for a lock',
-    without: 'The server crashes before that, and the next one grants the lock to another client.',
+    without:
+      'The server crashes before it has listed a holder, and the next owner grants the lock to another client.',
     file: 'src/lock-server/server/admission.ts',
     find: 'if (this.#named.add(client)) {',
     replace: 'if (this.#named.add(client) || this.#named) {',
@@ -51,7 +52,7 @@ export const lockServers: Rules = {
   'server-lets-some-messages-pass': {
     rule: 'What the client says later waits, too',
     without:
-      'A client asks for a lock and gives up. The server hears that first, and grants a lock that nobody releases.',
+      'A client requests a lock and cancels. The server handles the cancellation first, and grants a lock that is never released.',
     file: 'src/lock-server/server/admission.ts',
     find: 'if (waiting) {',
     replace: 'if (waiting && asksForLocks(message)) {',
@@ -60,7 +61,7 @@ export const lockServers: Rules = {
   'server-ignores-the-list-under-way': {
     rule: 'Until a new list is confirmed, only clients on both lists count as named',
     without:
-      'A client comes back while a list without it is written. The server crashes, and others get its locks.',
+      'A client returns while a list without it is being written. The server crashes, and other clients get its locks.',
     file: 'src/lock-server/server/named.ts',
     find: '!this.#sent?.names || mayHaveAny(this.#sent.names, client)',
     replace: 'true',
@@ -68,7 +69,7 @@ export const lockServers: Rules = {
   },
   'server-lists-only-who-waits': {
     rule: 'A name leaves the list when the server has forgotten the client',
-    without: 'The next client that comes replaces those who hold locks on the list.',
+    without: 'A new client replaces the current holders on the client list.',
     file: 'src/lock-server/server/named.ts',
     find: 'new Map(this.#clients) : undefined',
     replace: 'new Map([...this.#waiting].map((name) => [name, ANY_LOCK])) : undefined',
@@ -106,7 +107,8 @@ export const lockServers: Rules = {
   },
   'server-takes-the-list-for-removed': {
     rule: 'It serves unnamed clients when that is confirmed',
-    without: 'The server crashes, and the next one finds the old list, which lacks them.',
+    without:
+      'The server crashes, and the next owner finds the old list, which lacks the newer clients.',
     file: 'src/lock-server/server/named.ts',
     find: 'if (this.#stored && !mayHaveAny(this.#stored, client)) return false;',
     replace: `
@@ -117,7 +119,7 @@ export const lockServers: Rules = {
   },
   'server-leaves-the-list-of-others': {
     rule: 'A server removes a list / that others have edited',
-    without: 'Somebody brings back an old Lease, and the next owner believes its list.',
+    without: 'An old Lease is restored, and the next owner trusts its outdated client list.',
     file: 'src/lock-server/server/partition-term.ts',
     find: 'isOwn ? next : { ...stored, clients: undefined }',
     replace: 'isOwn ? next : stored',
@@ -126,7 +128,7 @@ export const lockServers: Rules = {
   'server-lists-whom-it-knows': {
     rule: 'If it does not know all clients itself / it writes no list',
     without:
-      'A server that ends soon after a crash lists only the clients that have found it. The next owner grants the locks of the others.',
+      'A server that stops soon after a crash lists only the clients that have reconnected. The next owner grants the locks of the others.',
     file: 'src/lock-server/server/partition.ts',
     find: 'if (this.isRecovering && !this.#awaited) return undefined;',
     replace: '',
@@ -144,7 +146,7 @@ export const lockServers: Rules = {
   'server-keeps-what-is-left-out': {
     rule: 'The server frees what the hello leaves out',
     without:
-      'A client releases a lock while its connection is broken, and the lock stays taken for ever.',
+      'A client releases a lock while its connection is broken, and the lock stays taken forever.',
     file: 'src/lock-server/server/partition.ts',
     find: `
       this.#remove(entry);
@@ -164,7 +166,7 @@ export const lockServers: Rules = {
   },
   'server-accepts-claims-at-any-time': {
     rule: 'It accepts a hold that it does not know only during its recovery',
-    without: 'A client that was away goes on with a lock that others have had since.',
+    without: 'A client that was disconnected keeps using a lock that others have held since.',
     file: 'src/lock-server/server/partition.ts',
     find: 'this.#mayClaim(client, claim[1]) &&',
     replace: '',
@@ -173,7 +175,7 @@ export const lockServers: Rules = {
   'served-validity-from-answer': {
     rule: '`sentAt` is when it sent the last answered message',
     without:
-      'A process that was stopped reads an old answer, and relies on locks for longer than the server remembers them.',
+      'A paused process reads an old response, and relies on its locks for longer than the server keeps them.',
     file: 'src/lock-server/client/seat.ts',
     find: 'sentAt + COUNTS * this.link.ttl',
     replace: 'this.clock.now() + COUNTS * this.link.ttl',
@@ -182,7 +184,7 @@ export const lockServers: Rules = {
   'served-hold-without-session': {
     rule: "All holds also need the client's session to be valid",
     without:
-      'Others take a blank session as proof that its process relies on no locks, but it does.',
+      'Servers treat a revoked session as proof that its process relies on no locks, but it still does.',
     file: 'src/lock-server/client/seat.ts',
     find: 'Math.min(this.#validUntil, this.service.sessionValidUntil)',
     replace: 'this.#validUntil',
@@ -191,7 +193,7 @@ export const lockServers: Rules = {
   'served-validity-by-timer': {
     rule: 'The client relies on its holds in a partition until `sentAt` + 80 % of it',
     without:
-      'The timers of a stopped process do not fire, and it goes on with locks that others have.',
+      'The timers of a paused process do not fire, and it keeps using locks that others hold.',
     file: 'src/lock-server/client/seat.ts',
     find: 'if (this.clock.now() < this.validUntil) return true;',
     replace: 'if (this.#validUntil > 0) return true;',
@@ -199,7 +201,7 @@ export const lockServers: Rules = {
   },
   'served-grant-that-was-taken': {
     rule: 'A grant that is taken back before the client relies on it does not count',
-    without: 'Somebody takes a lock by force, and two processes hold it, one of them for ever.',
+    without: 'Somebody takes a lock by force, and two processes hold it, one of them forever.',
     file: 'src/lock-server/client/seat.ts',
     find: "want?.state !== 'waits' && want?.state !== 'granted'",
     replace: 'true',
@@ -207,7 +209,7 @@ export const lockServers: Rules = {
   },
   'server-forgets-too-early': {
     rule: 'The server forgets a client, and frees its locks, when it has read nothing from it for the longest TTL',
-    without: 'Another process gets the lock while the client relies on the last answer.',
+    without: 'Another process gets the lock while the client still relies on the last response.',
     file: 'src/lock-server/server/partition-host.ts',
     find: 'now - client.heardAt >= this.#options.ttl',
     replace: 'now - client.heardAt >= this.#options.ttl / 2',
@@ -279,7 +281,7 @@ export const lockServers: Rules = {
   'server-names-no-waiting-clients': {
     rule: 'The Lease names a client before the server handles its first request for a lock',
     without:
-      'A client that says hello with nothing but a wait is granted the lock. The server crashes, and the next one grants it to others.',
+      'A client whose hello contains only a wait is granted the lock. The server crashes, and the next owner grants it to others.',
     file: 'src/lock-server/server/admission.ts',
     find: 'message[3].length + message[4].length > 0',
     replace: 'message[3].length > 0',
@@ -299,7 +301,8 @@ export const lockServers: Rules = {
   },
   'server-lists-no-waits': {
     rule: 'Then it writes which locks each client holds or waits for',
-    without: 'A newcomer is granted a lock before those who have waited find the next owner.',
+    without:
+      'A new client is granted a lock before the existing waiters have reconnected to the next owner.',
     file: 'src/lock-server/server/partition.ts',
     find: 'waited: hashes(false)',
     replace: 'waited: new Set()',
@@ -308,7 +311,7 @@ export const lockServers: Rules = {
   'server-lists-whom-it-has-heard': {
     rule: 'Those who have still not reported stay on the list',
     without:
-      'Servers end one after the other, and a client that has found none of them loses its locks to others.',
+      'Servers stop one after the other, and a client that has reached none of them loses its locks to others.',
     file: 'src/lock-server/server/partition.ts',
     find: 'new Map(this.#awaited?.clients)',
     replace: 'new Map()',
@@ -317,7 +320,7 @@ export const lockServers: Rules = {
   'server-writes-over-later-lists': {
     rule: 'a late write fails by its version',
     without:
-      'The last list of a server arrives when the next one has clients, and the owner after that does not know them.',
+      "A server's delayed last write replaces the client list of its successor, so the owner after that misses clients.",
     file: 'src/lock-server/server/partition-term.ts',
     find: `
       return { write: () => api.replace(text), done };
@@ -345,7 +348,7 @@ export const lockServers: Rules = {
   'server-takes-any-hello': {
     rule: 'It names the epoch, and counts for no other',
     without:
-      'A hello that was long on its way is taken for all that a client holds, which has other locks since.',
+      "A delayed hello is treated as the client's full state, although the client has acquired other locks since.",
     file: 'src/lock-server/server/partition-host.ts',
     find: 'if (epoch !== partition.epoch) return;',
     replace: '',
@@ -354,7 +357,7 @@ export const lockServers: Rules = {
   'served-hello-with-business-only': {
     rule: 'So a client says hello even if it has nothing there any more',
     without:
-      'A client gives up its only lock while it has no connection, and the lock stays taken for ever.',
+      'A client gives up its only lock while it has no connection, and the lock stays taken forever.',
     file: 'src/lock-server/client/seat.ts',
     find: `
       this.#cancelPatience = undefined;
@@ -369,7 +372,7 @@ export const lockServers: Rules = {
   'server-repeats-no-grant': {
     rule: 'It repeats a grant for which the client still waits',
     without:
-      'A connection breaks with a grant on its way, and the client waits for ever for a lock that it has.',
+      'A connection breaks while a grant is in flight, and the client waits forever for a lock that it holds.',
     file: 'src/lock-server/server/partition.ts',
     find: 'this.#tellGrant(known);',
     replace: ';',
@@ -378,7 +381,7 @@ export const lockServers: Rules = {
   'server-counts-parts-of-a-hello': {
     rule: 'which count when the last one has been read',
     without:
-      'A client with many locks connects again, and each part of its hello frees the locks of the others.',
+      'A client with many locks reconnects, and each chunk of its hello frees the locks in the other chunks.',
     file: 'src/lock-server/server/partition-host.ts',
     find: 'if (!isLast) {',
     replace: 'if (false) {',
@@ -387,7 +390,7 @@ export const lockServers: Rules = {
   'served-by-any-server': {
     rule: 'It extends no others',
     without:
-      'A client is cut off from the server that has its lock, and relies on it because another server answers.',
+      'A client is cut off from the owner of its lock, and relies on the lock because another server responds.',
     file: 'src/lock-server/client/service.ts',
     find: 'if (seat?.link === link) seat.confirmed(sentAt, epoch);',
     replace: 'for (const each of this.#seats) each.confirmed(sentAt, epoch);',
@@ -403,7 +406,7 @@ export const lockServers: Rules = {
   'served-by-the-last-owner': {
     rule: 'A client ignores grants and losses that come on another connection',
     without:
-      'A server grants a lock, loses or hands over its partition, and its answer comes late. Others have the lock by then.',
+      'A server grants a lock and then loses its partition. The grant arrives late, when another client holds the lock.',
     file: 'src/lock-server/client/service.ts',
     find: 'if (seat?.link === link) seat.told(message);',
     replace: 'seat?.told(message);',
@@ -411,7 +414,7 @@ export const lockServers: Rules = {
   },
   'served-grant-without-validity': {
     rule: 'the client first waits for the answer to a heartbeat',
-    without: 'A process that stood still reads an old grant of a lock that others have now.',
+    without: 'A paused process reads an old grant of a lock that another client holds now.',
     file: 'src/lock-server/client/seat.ts',
     find: `
       if (this.clock.now() < this.validUntil) {
@@ -427,8 +430,7 @@ export const lockServers: Rules = {
   },
   'served-hold-comes-back': {
     rule: 'A hold that has expired stays lost',
-    without:
-      'A program has been told that it lost a lock, and holds it again when its connection is back.',
+    without: 'A program is notified that it lost a lock, but holds it again after a reconnect.',
     file: 'src/lock-server/client/seat.ts',
     find: `
       for (const want of this.#those('holds')) {

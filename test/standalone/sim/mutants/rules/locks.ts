@@ -4,7 +4,7 @@ export const locks: Rules = {
   'attempt-id-reused': {
     rule: "the session's 8 hex digits and a counter, new for each acquisition",
     without:
-      'A late request of one attempt acts for the next one. If the process disowns the first one, the next one counts as disowned, too.',
+      'A delayed request of one attempt affects the next one. Abandoning the first attempt also abandons the next.',
     file: 'src/session/session.ts',
     find: 'this.#allocated += 1;',
     replace: 'if (this.#attempts.size > 0 || this.#allocated === 0) this.#allocated += 1;',
@@ -63,7 +63,7 @@ export const locks: Rules = {
   'grant-by-session': {
     rule: 'has its attempt id, session and `uid` as a holder',
     without:
-      'An attempt is over, and its release is on the way. The next attempt of the process takes the old grant for its own.',
+      "The release of a finished attempt is in flight, and the process's next attempt mistakes the old grant for its own.",
     file: 'src/primitives/lock/place.ts',
     find: 'record.holders.find((entry) => entry.id === id)',
     replace: 'record.holders.find((entry) => entry.session === session.name)',
@@ -81,7 +81,7 @@ export const locks: Rules = {
   'watch-is-trusted': {
     rule: 'waits for an event, a death, or the next poll',
     without:
-      'If a connection breaks without a sign, its watch stays silent, and the waiter waits for ever.',
+      'If a connection breaks silently, its watch delivers no events, and the waiter waits forever.',
     file: 'src/primitives/lock/acquisition.ts',
     find: 'const POLL_MS = 60_000;',
     replace: 'const POLL_MS = 1e12;',
@@ -114,7 +114,7 @@ export const locks: Rules = {
   },
   'empty-record-is-kept': {
     rule: 'It deletes the record if nobody is left',
-    without: 'Each lock leaves a Lease without a holder, which nobody takes.',
+    without: 'Each lock leaves an unused Lease behind.',
     file: 'src/protocol/settle.ts',
     find: 'holders.length === 0 && waiting === 0 && !blocked && !record.resized',
     replace: 'record.holders.length + record.queue.length === 0',
@@ -163,7 +163,7 @@ export const locks: Rules = {
   'delete-without-version': {
     rule: 'a DELETE if nobody waits / a PUT or DELETE with `uid` and `resourceVersion`',
     without:
-      'A DELETE of an old version removes the entries of those who have joined or been granted the lock since.',
+      'A DELETE based on an old version removes the entries of processes that have joined or acquired the lock since.',
     file: 'src/kube/lease/lease-api.ts',
     find: 'preconditions: { uid, resourceVersion }',
     replace: 'preconditions: { uid }',
@@ -199,8 +199,7 @@ export const locks: Rules = {
   },
   'free-lock-is-not-settled': {
     rule: 'has no holder, or a dead or void one',
-    without:
-      'A holder that meets conflicts takes only its own entry out, and nobody grants the lock.',
+    without: 'After conflicts a holder removes only its own entry, and no waiter grants the lock.',
     file: 'src/primitives/lock/observation.ts',
     find: 'const freed = record.holders.length === 0 ||',
     replace: 'const freed =',

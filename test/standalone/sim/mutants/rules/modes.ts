@@ -52,7 +52,7 @@ export const modes: Rules = {
   },
   'enters-past-the-queue': {
     rule: 'If settle would grant the lock to a new last waiter at once',
-    without: 'New readers join the present ones while a writer waits, which may take for ever.',
+    without: 'New readers join the present ones while a writer waits, which may take forever.',
     file: 'src/primitives/lock/writes.ts',
     find: '[...record.queue, entry]',
     replace: '[entry]',
@@ -111,7 +111,7 @@ export const modes: Rules = {
   'waits-reject-before-all-is-given-up': {
     rule: 'A client that closes releases its locks',
     without:
-      'The first rejected wait ends a program without a `catch`, and its locks stay taken for a TTL.',
+      'The first rejected wait crashes a program without a `catch`, and its locks stay taken for a TTL.',
     file: 'src/client/leasehold.ts',
     find: 'this.#answers.holdBackUntil(this.#untilAllClosed(over.promise));',
     replace: '',

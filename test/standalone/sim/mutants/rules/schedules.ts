@@ -3,7 +3,7 @@ import type { Rules } from '../mutant.ts';
 export const schedules: Rules = {
   'tick-is-begun-again': {
     rule: 'The tick must be later than those of `run` and `last`',
-    without: 'A process runs a tick again that is over.',
+    without: 'A process repeats a tick that has already run.',
     file: 'src/protocol/occasion.ts',
     find: 'tick <= (lastTick(record) ?? -Infinity)',
     replace: 'tick < (lastTick(record) ?? -Infinity)',
@@ -11,7 +11,7 @@ export const schedules: Rules = {
   },
   'run-of-the-living-is-over': {
     rule: 'its session must be dead or disown the attempt',
-    without: 'A process takes a run that continues for lost, and begins the next one.',
+    without: 'A process treats an active run as lost, and starts the next one.',
     file: 'src/primitives/schedule/begin.ts',
     find: 'return deaths.provenDeadNow(entry, target.name.original, signal);',
     replace: `
@@ -22,7 +22,7 @@ export const schedules: Rules = {
   },
   'run-is-over-too-soon': {
     rule: 'the process has seen that run for over (`atMost` + 5 s) / 0.8',
-    without: 'A process takes a run that continues for forgotten, and begins the next one.',
+    without: 'A process treats an active run as expired, and starts the next one.',
     file: 'src/primitives/schedule/begin.ts',
     find: '(run.atMost + GRACE_MS) / (1 - MARGIN)',
     replace: 'run.atMost / 2',
@@ -30,7 +30,8 @@ export const schedules: Rules = {
   },
   'run-begins-in-doubt': {
     rule: 'The work starts when the record is known to name the attempt',
-    without: 'The answer is lost, and the work starts although the record may not name the run.',
+    without:
+      'The response is lost, and the work starts although the record may not contain the run.',
     file: 'src/primitives/schedule/begin.ts',
     find: "if (outcome.kind === 'done') {",
     replace: `
@@ -75,7 +76,7 @@ export const schedules: Rules = {
   },
   'end-of-another-run': {
     rule: 'If `run` still names the attempt',
-    without: 'A process that ends late ends the run of another one.',
+    without: "A process that finishes late records the end of another process's run.",
     file: 'src/primitives/schedule/perform.ts',
     find: 'record.run?.id !== run.id',
     replace: '!record.run',
@@ -83,7 +84,7 @@ export const schedules: Rules = {
   },
   'retried-without-being-asked': {
     rule: 'The latest tick may begin again if its run states `retries`',
-    without: 'Newer programs repeat the work of a program that does not know retries.',
+    without: 'Newer programs repeat the work of a program that does not support retries.',
     file: 'src/protocol/occasion.ts',
     find: 'tryNumber > Math.min(retries, plan.retries)',
     replace: 'tryNumber > Math.max(retries, plan.retries)',

@@ -3,8 +3,7 @@ import type { Rules } from '../mutant.ts';
 export const sessions: Rules = {
   'candidate-trusts-renew-time': {
     rule: 'Clients never compare clocks of different machines',
-    without:
-      "If a living leader's wall clock is behind, it looks as if it had not renewed for long.",
+    without: "If a live leader's wall clock is behind, its last renewal looks expired.",
     file: 'src/primitives/election/campaign.ts',
     find: 'const since = this.#sighting.see(lease, this.#now);',
     replace: `
@@ -17,8 +16,7 @@ export const sessions: Rules = {
   },
   'death-by-renew-time': {
     rule: 'Clients never compare clocks of different machines',
-    without:
-      "If the wall clock of a session's owner is behind, the session looks as if it had not been renewed for long.",
+    without: "If the wall clock of a session's owner is behind, its last renewal looks expired.",
     file: 'src/session/watched-session.ts',
     find: 'this.#sighting.see(heartbeat(lease, this.uid), this.#parts.clock.now());',
     replace: `
@@ -32,7 +30,7 @@ export const sessions: Rules = {
   'blank-session-begun': {
     rule: 'If the answer was lost and the session is found blank, the process creates another one',
     without:
-      'Somebody revokes the session before its process has found it. The process renews it blank. Others count it as dead, its owner does not, and two hold one lock.',
+      'A session is revoked before its process has confirmed it. The process keeps renewing it while others treat it as dead, so a lock has two holders.',
     file: 'src/session/sessions.ts',
     find: 'isBlank(confirmed.body)',
     replace: 'false',
@@ -91,7 +89,7 @@ export const sessions: Rules = {
   'renewal-ignores-uid': {
     rule: 'if `uid` and holder are still its own, it renews the new version',
     without:
-      'Somebody deletes the session and creates another one with its name. The process takes that for its own, but others count the session as missing.',
+      'The session is deleted and recreated with the same name. The process treats the new Lease as its own, but others treat the session as missing.',
     file: 'src/session/tenure.ts',
     find: 'lease.metadata.uid !== this.#lease.metadata.uid',
     replace: 'false',
@@ -100,7 +98,7 @@ export const sessions: Rules = {
   'lost-renewal-from-lookup': {
     rule: 'the renewal counts, from when it was sent',
     without:
-      'A renewal that was stored long ago counts from the moment in which the process finds it.',
+      'The validity of a renewal that was stored long ago is measured from when the process discovers it.',
     file: 'src/session/tenure.ts',
     find: 'this.#succeeded(lease, storedAt)',
     replace: 'this.#succeeded(lease, this.#clock.now())',
@@ -117,7 +115,7 @@ export const sessions: Rules = {
   'validity-from-answer': {
     rule: '`sentAt` is its monotonic clock just before it sent the last successful renewal',
     without:
-      'After an answer that took longer than the margin, the session is valid for longer than others wait.',
+      'After a response that took longer than the margin, the session is valid for longer than others wait.',
     file: 'src/session/tenure.ts',
     find: 'this.#succeeded(outcome.body, sentAt)',
     replace: 'this.#succeeded(outcome.body, this.#clock.now())',
@@ -153,7 +151,7 @@ export const sessions: Rules = {
   },
   'lost-lock-released-under-work': {
     rule: 'each when its work has ended',
-    without: 'Others get the lock while the work of the last holder still stops.',
+    without: "Others get the lock while the previous holder's work is still stopping.",
     file: 'src/primitives/lock/holder-entry.ts',
     find: 'super.lost(reason, loss);',
     replace: `
@@ -165,7 +163,7 @@ export const sessions: Rules = {
   'lost-lock-released-by-its-caller': {
     rule: 'releases those of `run`',
     without:
-      'A caller releases a lost lock at once, as it is over, and its work still stops while others have the lock.',
+      'A caller releases a lost lock immediately, and others get it while the work is still stopping.',
     file: 'src/primitives/lock/cohort.ts',
     find: 'hold.isWorkOver && !this.#isOver',
     replace: '!this.#isOver',
@@ -183,7 +181,7 @@ export const sessions: Rules = {
   'holder-believes-a-stale-watch': {
     rule: 'also a state without its own entry that is older than its grant',
     without:
-      'A holder disowns an entry that still exists, and others get the lock while its work is still stopping.',
+      'A holder abandons an entry that still exists, and others get the lock while its work is still stopping.',
     file: 'src/primitives/lock/holder-entry.ts',
     find: 'view.version >= this.#seenInVersion',
     replace: 'true',

@@ -3,7 +3,7 @@ import type { Rules } from '../mutant.ts';
 export const state: Rules = {
   'own-write-not-looked-up': {
     rule: 'The record names the write: it was done',
-    without: 'The answer to a write is lost, and the writer adds its value again.',
+    without: 'The response to a write is lost, and the writer adds its value again.',
     file: 'src/primitives/state/batch.ts',
     find: 'own?.sequence === doubt.sequence',
     replace: 'own?.sequence === doubt.sequence && this.#kind.isAlone === true',
@@ -11,7 +11,7 @@ export const state: Rules = {
   },
   'lost-write-is-left': {
     rule: 'the writer writes on top of that version, so that the lost one never takes effect',
-    without: 'A lost write is not there when its caller looks, and takes effect later.',
+    without: 'A delayed write is not visible when its writer checks, and takes effect later.',
     file: 'src/primitives/state/state-cell.ts',
     find: 'settle.length === 0 && !batch.isInDoubt',
     replace: 'settle.length === 0',
@@ -20,7 +20,7 @@ export const state: Rules = {
   'forgotten-is-not-done': {
     rule: 'or may have dropped this writer: `UNKNOWN_OUTCOME`',
     without:
-      'The answer to a write is lost, and many others write until the record forgets it. The writer does it again.',
+      'The response to a write is lost, and later writes evict it from the record. The writer repeats it.',
     file: 'src/primitives/state/batch.ts',
     find: 'record.forgotten <= on.writes',
     replace: 'true',
@@ -28,7 +28,8 @@ export const state: Rules = {
   },
   'given-up-is-sent-again': {
     rule: 'An operation whose caller has given up is not sent again',
-    without: 'A party that has left a barrier arrives there when the API server answers again.',
+    without:
+      'A party that has left a barrier arrives there when the API server is reachable again.',
     file: 'src/primitives/state/batch.ts',
     find: '({ isOver, givenUp }) => !isOver && !givenUp',
     replace: '({ isOver }) => !isOver',
@@ -36,7 +37,7 @@ export const state: Rules = {
   },
   'latch-forgets-rounds': {
     rule: 'Waiters of a round go on when that round or a later one has opened',
-    without: 'The latch opens and is reset at once, and its waiters wait for ever.',
+    without: 'The latch opens and is reset at once, and its waiters wait forever.',
     file: 'src/primitives/state/latch.ts',
     find: 'state.opened >= (uid === first.uid ? first.state.round : 1)',
     replace: 'state.left === 0 && uid !== undefined',
@@ -60,7 +61,7 @@ export const state: Rules = {
   },
   'broken-by-an-old-state': {
     rule: 'which parties believe only after a read',
-    without: 'A party takes the barrier for broken and goes on, but counts as arrived.',
+    without: 'A party treats the barrier as broken and leaves, but counts as arrived.',
     file: 'src/primitives/state/arrival.ts',
     find: "(fate) => fate === 'broken'",
     replace: '() => false',
