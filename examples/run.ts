@@ -1,13 +1,13 @@
 /**
- * `npm run example -- NAME`: plays one of the examples, with several processes on this machine. What users
- * copy is `main.ts` of each; how it is shown is in its `play.ts`.
+ * `npm run example -- NAME` runs one of the examples with several processes on this machine. In each example, `main.ts`
+ * is the code for users to copy, and `play.ts` drives the demonstration.
  */
 import { existsSync, globSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
 import { Stage } from './stage/stage.ts';
 
 const USAGE = 64;
-/** What a shell gives for SIGINT. */
+/** The exit code that a shell reports for SIGINT. */
 const INTERRUPTED = 130;
 
 async function main([name = '', ...others]: readonly string[]): Promise<number> {
@@ -34,7 +34,7 @@ async function untilAskedToEnd(): Promise<number> {
 }
 
 try {
-  // What a play that was interrupted still waits for does not keep it from ending.
+  // Exit explicitly, because an interrupted example may still have pending work.
   process.exit(await main(process.argv.slice(2)));
 } catch (error) {
   process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);

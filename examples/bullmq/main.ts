@@ -1,4 +1,4 @@
-/** A worker for a job that BullMQ repeats. However long a job takes, and wherever it runs, no two run at once. */
+/** A worker for a repeating BullMQ job. Two runs never overlap, however long they take and wherever they run. */
 import { Queue, Worker } from 'bullmq';
 import { Redis } from 'ioredis';
 import { connect } from 'leasehold';
@@ -7,17 +7,17 @@ import { makeReport } from './report.ts';
 const every = Number(process.env.EVERY_MS ?? 60_000);
 const leasehold = await connect();
 const connection = new Redis(process.env.REDIS_URL ?? 'redis://localhost:6379', {
-  maxRetriesPerRequest: null, // as BullMQ wants it
+  maxRetriesPerRequest: null, // required by BullMQ
 });
 
-// Each worker says the same, so that there is one schedule.
+// Every worker upserts the same scheduler, so there is only one schedule.
 const queue = new Queue('reports', { connection });
 await queue.upsertJobScheduler('report', { every });
 
 const worker = new Worker(
   'reports',
   async () => {
-    // Does not wait, as the next job comes soon.
+    // Do not wait for the lock: the next job is due soon.
     const held = await leasehold.lock('report').tryAcquire();
     if (!held) {
       console.log('skips a job: another one still runs');
@@ -34,7 +34,7 @@ const worker = new Worker(
 worker.on('failed', (_, error) => console.error(error.message));
 console.log('works');
 
-// First the job ends, and then the lock is released.
+// Finish the current job first, then release the lock.
 process.once('SIGTERM', () => {
   void worker
     .close()

@@ -14,7 +14,7 @@ const STORE = `
   redis.call('hset', KEYS[1], 'fence', fence, 'value', ARGV[2])
   return 1`;
 
-/** Stands for work that takes longer than the time between two jobs. */
+/** Simulates work that takes longer than the interval between two jobs. */
 export async function makeReport(redis: Redis, { signal, fence }: Held): Promise<void> {
   console.log('makes the report');
   await pause(TAKES_MS, undefined, { signal });

@@ -3,18 +3,18 @@ import type { Redis } from 'ioredis';
 import type { Leasehold } from 'leasehold';
 
 export interface CacheTimes {
-  /** For so long after it was made an entry is served as it is, in milliseconds. */
+  /** How long a new entry is served without a refresh, in milliseconds. */
   readonly fresh: number;
-  /** And for so long after that, while one process makes it anew. */
+  /** How much longer the entry is served while one process refreshes it, in milliseconds. */
   readonly stale: number;
 }
 
-/** A process that found another one at work looks again after this. */
+/** Delay before the next refresh attempt, if another process holds the lock or the refresh failed. */
 const LOOK_AGAIN_MS = 1_000;
 
 /**
- * Never overwrites what a later holder of the lock has made: a process that was frozen comes back with
- * something old. Fences are compared as text, as they are larger than a number of Lua.
+ * Never overwrites a value from a later lock holder: a process that was frozen resumes with outdated data. Fencing
+ * tokens are compared as text, because they are too large for Lua's numbers.
  */
 const WRITE = `
   local fence, last = ARGV[2], redis.call('HGET', KEYS[1], 'fence') or ''
@@ -27,12 +27,12 @@ interface Entry {
   readonly isFresh: boolean;
 }
 
-/** A cache in Redis, of which each entry is made by one process at a time, all over the cluster. */
+/** A cache in Redis. Each entry is computed by only one process in the cluster at a time. */
 export class Cache {
   readonly #redis: Redis;
   readonly #leasehold: Leasehold;
   readonly #times: CacheTimes;
-  /** What this process has under way, by name: one of each at a time. */
+  /** The computations in progress in this process, at most one per entry name. */
   readonly #first = new Map<string, Promise<string>>();
   readonly #refreshes = new Map<string, Promise<void>>();
 
@@ -43,9 +43,10 @@ export class Cache {
   }
 
   /**
-   * The entry at once, also a stale one, which is then made anew behind the back; waits only if there is none.
+   * Returns the cached value immediately. A stale entry is returned too, and refreshed in the background. Waits only if
+   * there is no entry.
    *
-   * @param make - should stop when the signal aborts
+   * @param make - computes the value; should stop when the signal aborts
    */
   async get(name: string, make: (signal: AbortSignal) => Promise<string>): Promise<string> {
     const entry = await this.#read(name);
@@ -54,7 +55,7 @@ export class Cache {
     return entry.value;
   }
 
-  /** One makes it, and the others find it when it is their turn. */
+  /** The first lock holder computes the value. Later holders find the value in the cache. */
   async #makeFirst(name: string, make: (signal: AbortSignal) => Promise<string>): Promise<string> {
     return this.#leasehold.lock(`cache/${name}`).run(async ({ signal, fence }) => {
       const entry = await this.#read(name);
@@ -65,7 +66,7 @@ export class Cache {
     });
   }
 
-  /** Does nothing while another one does it. */
+  /** Does nothing if another process is already refreshing the entry. */
   async #refresh(name: string, make: (signal: AbortSignal) => Promise<string>): Promise<void> {
     try {
       const held = await this.#leasehold.lock(`cache/${name}`).tryAcquire();
@@ -74,7 +75,7 @@ export class Cache {
         return;
       }
       try {
-        // Made between our look and our lock?
+        // Another process may have refreshed the entry before we acquired the lock.
         const entry = await this.#read(name);
         if (entry?.isFresh) return;
         const value = await make(held.signal);
@@ -89,7 +90,7 @@ export class Cache {
     }
   }
 
-  /** How old it is, Redis knows: no two clocks are compared. */
+  /** Derives the entry's age from its TTL in Redis, so clock skew does not matter. */
   async #read(name: string): Promise<Entry | undefined> {
     const [value, left] = await Promise.all([
       this.#redis.hget(name, 'value'),
@@ -105,7 +106,7 @@ export class Cache {
   }
 }
 
-/** Those who come while it is under way get what comes of it. */
+/** Deduplicates calls: concurrent callers with the same name share one result. */
 function once<T>(
   underWay: Map<string, Promise<T>>,
   name: string,

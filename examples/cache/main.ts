@@ -1,4 +1,4 @@
-/** One Pod of a service whose answer is expensive. */
+/** One Pod of a service whose response is expensive to compute. */
 import { connect } from 'leasehold';
 import { Cache } from './cache.ts';
 import { connectToRedis, makeReport, serve } from './service.ts';
@@ -8,7 +8,7 @@ const cache = new Cache(connectToRedis(), leasehold, { fresh: 60_000, stale: 600
 
 const server = serve(() => cache.get('report', makeReport));
 
-// First those are answered who have asked, and then the lock is given up, if it is held.
+// Finish the open requests first, then release any lock that is still held.
 process.once('SIGTERM', () => {
   server.close(() => void leasehold.close().then(() => process.exit(0)));
 });

@@ -1,6 +1,6 @@
 /**
- * NOT TO BE COPIED: everybody who finds the entry missing or expired makes it, all at the same time. That is
- * called a stampede, or a dogpile.
+ * NOT TO BE COPIED: every request that finds the entry missing or expired computes it, all at the same time. This is
+ * called a cache stampede, or a dogpile.
  */
 import { connectToRedis, makeReport, serve } from './service.ts';
 

@@ -6,7 +6,7 @@ import type { Fault, Worker, WorkerOptions } from '../stage/worker.ts';
 
 const PODS = ['pod-1', 'pod-2', 'pod-3', 'pod-4'];
 const REQUESTS = 10;
-/** As main.ts has it: what has no longer to live than this is stale. */
+/** Same value as in main.ts: an entry whose remaining TTL is at most this long is stale. */
 const STALE_MS = 600_000;
 const BETWEEN_REQUESTS_MS = 50;
 const MAKES = /^makes the report$/;
@@ -19,7 +19,7 @@ interface Pod {
 export async function play(stage: Stage): Promise<void> {
   const { port } = stage.use(await startRedis());
   const redis = new Redis(`redis://127.0.0.1:${String(port)}`);
-  // It has just been started, and is tried again until it is there.
+  // Redis may still be starting. The client retries until it connects.
   redis.on('error', () => undefined);
   stage.use({
     [Symbol.asyncDispose]: async () => {
@@ -47,7 +47,7 @@ export async function play(stage: Stage): Promise<void> {
   const pods = await Promise.all(PODS.map((name) => start('main.ts', name)));
   await askAll('main.ts, nothing cached', pods);
   await askAll('main.ts, fresh', pods);
-  // As if a minute had passed.
+  // Make the entry stale, as if a minute had passed.
   await redis.pexpire('report', STALE_MS);
   await askAll('main.ts, stale', pods, redis);
 
@@ -74,7 +74,7 @@ async function ask({ url }: Pod): Promise<string> {
   return (await answer.text()).trim();
 }
 
-/** @param untilFresh - where the entry is, if it is to be waited for until that is made anew */
+/** @param untilFresh - if given, waits until the entry in this Redis has been refreshed */
 async function askAll(what: string, pods: readonly Pod[], untilFresh?: Redis): Promise<void> {
   const makes = (): number => pods.reduce((sum, { worker }) => sum + worker.count(MAKES), 0);
   const before = makes();
@@ -82,7 +82,7 @@ async function askAll(what: string, pods: readonly Pod[], untilFresh?: Redis): P
   const requests = pods.flatMap((pod) => Array.from({ length: REQUESTS }, () => ask(pod)));
   await Promise.all(requests);
   const took = `${(performance.now() - begunAt).toFixed(0)} ms`;
-  // Others go on asking.
+  // Keep sending requests until the entry is fresh.
   while (untilFresh && (await untilFresh.pttl('report')) <= STALE_MS) {
     await Promise.all(pods.map(ask));
     await pause(BETWEEN_REQUESTS_MS);

@@ -1,4 +1,4 @@
-/** What is around the cache: the expensive work, and who asks for it. */
+/** The service that uses the cache: the expensive work and the HTTP server. */
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { hostname } from 'node:os';
@@ -11,7 +11,7 @@ export function connectToRedis(): Redis {
   return new Redis(process.env.REDIS_URL ?? 'redis://localhost:6379');
 }
 
-/** Stands for a query that keeps the database busy. */
+/** Simulates an expensive database query. */
 export async function makeReport(signal?: AbortSignal): Promise<string> {
   console.log('makes the report');
   await pause(TAKES_MS, undefined, signal && { signal });

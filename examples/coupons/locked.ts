@@ -1,6 +1,6 @@
 /**
- * NOT TO BE COPIED: a lock, but no fence. Sells what there is as long as no process is paused for longer than
- * the lock's ttl between its look and its write.
+ * NOT TO BE COPIED: a lock without a fencing token. It oversells if a process is paused for longer than the lock's TTL
+ * between its read and its write.
  */
 import { charge } from './payment.ts';
 import { openShop, serveBuyers } from './shop.ts';

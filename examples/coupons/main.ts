@@ -1,17 +1,17 @@
 /**
- * Sells coupons, and never more than there are: one sale at a time over all processes, by a lock; and nothing
- * is written by a process that has lost the lock without knowing it, by its fence.
+ * Sells coupons without overselling. A lock allows one sale at a time across all processes. The fencing token rejects
+ * writes from a process that has lost the lock without noticing.
  */
 import { charge, refund } from './payment.ts';
 import { TooLateError, openShop, serveBuyers } from './shop.ts';
 
-/** Writes the fence, too: from here on whoever held the lock before is refused. */
+/** Reads the stock and stores the fencing token, so that writes from earlier holders are rejected from now on. */
 const LOOK = 'update coupons.sale set fence = $1 where fence <= $1 returning coupons_left';
 
-/** After that, as a statement of its own: it sees all that earlier holders have written. */
+/** Runs as a separate statement after the token is stored, so it sees all writes of earlier holders. */
 const HAS_ONE = 'select from coupons.sold where buyer = $1';
 
-/** Both or nothing: the coupon is taken from the stock and given to the buyer. */
+/** Atomically takes a coupon from the stock and assigns it to the buyer. */
 const SELL = `
   with taken as (
     update coupons.sale set coupons_left = $2 where fence = $1 returning 1

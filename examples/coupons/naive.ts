@@ -1,4 +1,4 @@
-/** NOT TO BE COPIED: no lock. Between the look and the write others look, too, and sell the same coupon. */
+/** NOT TO BE COPIED: no lock. Between the read and the write, other processes read too and sell the same coupon. */
 import { charge } from './payment.ts';
 import { openShop, serveBuyers } from './shop.ts';
 import { couponsLeft, write } from './unfenced.ts';

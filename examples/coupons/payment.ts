@@ -1,6 +1,6 @@
 /**
- * Stands for the payment provider: what takes time and what no transaction of a database can take back.
- * A real one is given an id of the order, so that asking it again charges nobody twice.
+ * Simulates the payment provider: a slow call that a database transaction cannot roll back. Pass the order ID to a real
+ * provider as an idempotency key, so that a retry does not charge the buyer twice.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 

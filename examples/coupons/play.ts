@@ -4,9 +4,9 @@ import type { Fault } from '../stage/worker.ts';
 
 const COUPONS = 40;
 const OTHERS = ['shop-2', 'shop-3'];
-/** Of each shop: two of them could sell all. */
+/** Buyers per shop. Two shops are enough to sell all coupons. */
 const BUYERS = 25;
-/** In the middle of a sale: between the look at what is left and the write. */
+/** Freezes the shop in the middle of a sale, between reading the stock and writing it. */
 const FREEZE: Fault = { after: 'charges shop-1/8', signal: 'SIGSTOP' };
 
 export async function play(stage: Stage): Promise<void> {
@@ -18,7 +18,7 @@ export async function play(stage: Stage): Promise<void> {
   await round(stage, database, 'main.ts', FREEZE);
 }
 
-/** One sale, with a database as at its beginning. */
+/** Resets the database and runs the whole sale once. */
 async function round(
   stage: Stage,
   database: Database,
@@ -31,7 +31,7 @@ async function round(
   const first = await stage.worker('shop-1', { ...options, fault });
   await first.printed(/^charges /);
   const others = await Promise.all(OTHERS.map((name) => stage.worker(name, options)));
-  // A shop that is frozen holds the lock: the others end only after they have taken it over.
+  // A frozen shop still holds the lock, so the other shops finish only after they have taken the lock over.
   await Promise.all(others.map(({ finished }) => finished));
   if (fault) first.signal('SIGCONT');
   await first.finished;

@@ -1,4 +1,4 @@
-/** One process of the shop: what is around the sale of a coupon. */
+/** The parts of a shop process that all variants of the example share. */
 import { connect, isLeaseholdError, type Leasehold } from 'leasehold';
 import { Pool } from 'pg';
 
@@ -12,20 +12,19 @@ export interface Shop {
 
 export async function openShop(): Promise<Shop> {
   const database = new Pool({ connectionString: process.env.DATABASE_URL });
-  // A connection that the server has ended: whoever uses it is told, too.
+  // The server closed an idle connection. Without a listener, this event would crash the process.
   database.on('error', (error) => console.error(error.message));
   const leasehold = await connect({ releaseOnSignals: true });
   return { database, leasehold };
 }
 
-/** The sale of one coupon was not finished in time, and nothing of it is left. */
+/** The sale of a coupon did not finish in time and had no effect. */
 export class TooLateError extends Error {}
 
 /**
- * Serves the buyers of a shop, and closes it.
+ * Serves the buyers of a shop, then closes the shop.
  *
- * @param sell - resolves with false when there is no coupon left; what it does for a buyer who has got one
- * already is nothing
+ * @param sell - resolves with false if no coupon is left; must do nothing if the buyer already has a coupon
  */
 export async function serveBuyers(
   shop: Shop,
@@ -45,7 +44,7 @@ export async function serveBuyers(
     await Promise.all(Array.from({ length: AT_ONCE }, serve));
     console.log(`has sold ${String(sold)}`);
   } finally {
-    // Also after SIGTERM, by which those who wait are refused: the sale that is under way comes to its end.
+    // Also runs after SIGTERM, which rejects the waiting calls. `close` lets the current sale finish.
     await shop.leasehold.close();
     await shop.database.end();
   }

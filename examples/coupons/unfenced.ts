@@ -1,4 +1,4 @@
-/** What the database is asked by those who do not know of fences. */
+/** The database queries of the variants that use no fencing token. */
 import type { Shop } from './shop.ts';
 
 export async function couponsLeft({ database }: Shop): Promise<number> {

@@ -1,17 +1,17 @@
 /**
- * One Pod of a ticket dispenser: each ticket has a number that nobody else has. The numbers are in the memory of
- * the leader, which a Service reaches; no database is asked.
+ * One Pod of a ticket dispenser that gives each ticket a unique number. The counter is in the memory of the leader, and
+ * a Service routes requests to the leader. No database is needed.
  */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { connect } from 'leasehold';
 
-/** For so long a Pod that is to end answers that it does not lead, until nobody asks it any more. */
+/** How long a terminating Pod keeps responding with 503, so that the Service has time to stop routing to it. */
 const SERVES_ON_MS = 20_000;
 
 const leasehold = await connect({ releaseOnSignals: true });
-// The label is the operator's to give: it follows the Lease.
+// The operator sets the leader label on the Pod that holds the Lease.
 const election = leasehold.election('tickets', { leaderLabel: true });
 let tickets = 0;
 
@@ -26,14 +26,14 @@ const server = createServer((request, response) => {
     return;
   }
   tickets += 1;
-  // Unique: no other term has this fence. And growing, as the fences of later terms are greater.
+  // The number is unique and increasing, because each term has a higher fencing token than the previous term.
   response.end(`${String(leadership.fence)}.${String(tickets)} from ${leasehold.identity}\n`);
 });
 server.listen(Number(process.env.PORT ?? 8080), () => {
   console.log(`serves at port ${String((server.address() as AddressInfo).port)}`);
 });
 
-// The leadership is given up at once, as leasehold hears of the signal, too.
+// leasehold also handles SIGTERM, and gives up the leadership immediately.
 process.once('SIGTERM', () => setTimeout(() => process.exit(0), SERVES_ON_MS));
 
 await election.run(async ({ signal }) => {

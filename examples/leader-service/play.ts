@@ -22,7 +22,7 @@ export async function play(stage: Stage): Promise<void> {
     );
   }
   const pods = new Pods(stage.server);
-  // It labels the Pod of the leader, and takes the label away from others.
+  // The operator labels the leader's Pod, and removes the label from other Pods.
   const operator = await stage.worker('operator', {
     program: new URL('../../src/cli/main.ts', import.meta.url),
     words: ['operator', '--leader-label', '--election-namespace', 'default', '--port', '0'],
@@ -60,7 +60,7 @@ async function startPod(stage: Stage, pods: Pods, name: string): Promise<Pod> {
   return { name, worker, url: `http://127.0.0.1:${port}/` };
 }
 
-/** Stands for the Service and kube-proxy, of which an API server alone has nothing. */
+/** Simulates the Service and kube-proxy, which a bare API server does not have. */
 async function reached(pods: Pods, started: readonly Pod[]): Promise<Pod> {
   for (;;) {
     const [name, ...others] = pods.selected(SELECTOR);
@@ -70,7 +70,7 @@ async function reached(pods: Pods, started: readonly Pod[]): Promise<Pod> {
   }
 }
 
-/** As a client does it that tries again. */
+/** Requests a ticket, and retries until the request succeeds. */
 async function ticketOf(service: () => Promise<Pod>): Promise<string> {
   for (;;) {
     const answer = await fetch((await service()).url);

@@ -2,7 +2,7 @@ import type { ApiServer } from '../../src/testing/index.ts';
 
 const PODS = '/api/v1/namespaces/default/pods';
 
-/** The Pods of the example, in an API server that runs nothing in them. */
+/** The Pod objects of the example. They exist only in the API server: no kubelet runs them. */
 export class Pods {
   readonly #server: ApiServer;
 
@@ -10,7 +10,7 @@ export class Pods {
     this.#server = server;
   }
 
-  /** Creates one, and returns the text of a kubeconfig with the token that a kubelet would mount in it. */
+  /** Creates a Pod, and returns the text of a kubeconfig with the token that a kubelet would mount into the Pod. */
   create(name: string): string {
     this.#request('POST', PODS, {
       metadata: { name, labels: { app: 'tickets' } },
@@ -20,7 +20,7 @@ export class Pods {
     return this.#server.kubeconfig({ token });
   }
 
-  /** Whom a Service with this selector has for endpoints. */
+  /** Returns the names of the Pods that a Service with this selector would have as endpoints. */
   selected(selector: string): string[] {
     const url = `${PODS}?labelSelector=${encodeURIComponent(selector)}`;
     const { items } = this.#request('GET', url) as { items: { metadata: { name: string } }[] };

@@ -1,6 +1,6 @@
 /**
- * One replica of an application whose database has to be migrated before it serves: the first of them does that,
- * the others wait, and if it dies in the middle one of them goes on.
+ * One replica of an application that must migrate its database before it serves requests. The first replica migrates
+ * while the others wait. If that replica dies in the middle, another one continues.
  */
 import { createServer } from 'node:http';
 import { connect } from 'leasehold';
@@ -9,20 +9,20 @@ import { isMigrated, migrate } from './migrate.ts';
 
 const database = new Pool({
   connectionString: process.env.DATABASE_URL,
-  // A replica that is frozen in a transaction is in nobody's way for longer.
+  // Limits how long a replica that is frozen inside a transaction can block the others.
   idle_in_transaction_session_timeout: 10_000,
 });
-// A connection that the server has ended: whoever uses it is told, too.
+// The server closed an idle connection. Without a listener, this event would crash the process.
 database.on('error', (error) => console.error(error.message));
 
-// A restart of an application that is up to date asks nobody for a lock.
+// A restart needs no lock if the database is up to date.
 if (!(await isMigrated(database))) {
   const leasehold = await connect({ releaseOnSignals: true });
   console.log('waits for its turn');
   try {
     await leasehold.lock('migration').run(({ fence, signal }) => migrate(database, fence, signal));
   } finally {
-    // Also after a failure: so the next one need not wait until this process is taken for dead.
+    // Close after a failure too, so that the next replica does not have to wait for the TTL to expire.
     await leasehold.close();
   }
 }

@@ -1,7 +1,7 @@
 import type { Pool, PoolClient } from 'pg';
 import { MIGRATIONS } from './migrations.ts';
 
-/** Whether the database is as this version of the application needs it. */
+/** Whether the database has the schema that this version of the application needs. */
 export async function isMigrated(database: Pool): Promise<boolean> {
   const { rows: tables } = await database.query("select to_regclass('migration') is null as none");
   if ((tables as { none: boolean }[])[0]?.none ?? true) return false;
@@ -10,9 +10,9 @@ export async function isMigrated(database: Pool): Promise<boolean> {
 }
 
 /**
- * Goes on where the database is, step by step, each in a transaction of its own.
+ * Applies the missing migrations step by step, with one transaction per step.
  *
- * @param signal - ends it after a step: what is left is for the next one
+ * @param signal - stops the migration after the current step; the next lock holder does the rest
  */
 export async function migrate(database: Pool, fence: bigint, signal: AbortSignal): Promise<void> {
   await database.query(
@@ -20,12 +20,12 @@ export async function migrate(database: Pool, fence: bigint, signal: AbortSignal
   );
   await database.query(`insert into migration values (true, 0, 0) on conflict do nothing`);
   const client = await database.connect();
-  // When the database has ended its connection, the next query fails, and that is soon enough.
+  // Ignore the event: if the database has closed the connection, the next query fails.
   client.on('error', () => undefined);
   try {
     while (await step(client, fence)) signal.throwIfAborted();
   } finally {
-    // With it goes a transaction that has failed.
+    // Destroy the connection, which also rolls back a failed transaction.
     client.release(true);
   }
 }
@@ -33,8 +33,8 @@ export async function migrate(database: Pool, fence: bigint, signal: AbortSignal
 /** @returns whether there is more to do */
 async function step(client: PoolClient, fence: bigint): Promise<boolean> {
   await client.query('begin');
-  // First of all, in each transaction: nobody who has held the lock before can change anything from here on,
-  // and whoever holds it later waits here until this transaction is over.
+  // Store the fencing token first in each transaction. Earlier lock holders can then change nothing, and a later holder
+  // blocks on this row until the transaction ends.
   const { rows } = await client.query<{ version: number }>(
     'update migration set fence = $1 where fence <= $1 returning version',
     [fence],

@@ -3,15 +3,15 @@ import type { PoolClient } from 'pg';
 interface Migration {
   readonly name: string;
   /**
-   * Runs in a transaction, and again in another one until it resolves with true: what takes long is done in
-   * parts, so that what was done before a crash stays done.
+   * Runs in a transaction, and is repeated in new transactions until it resolves with true. Long migrations work in
+   * batches, so that a crash loses only the current batch.
    */
   run(client: PoolClient): Promise<boolean>;
 }
 
 const ROWS_AT_A_TIME = 200;
 
-/** In order; the version of a database is how many of them it has had. */
+/** The migrations in order. The version of a database is the number of migrations applied to it. */
 export const MIGRATIONS: readonly Migration[] = [
   {
     name: 'customers',

@@ -3,7 +3,7 @@ import { say, type Stage } from '../stage/stage.ts';
 import type { Fault, Worker } from '../stage/worker.ts';
 
 const OTHERS = ['replica-2', 'replica-3', 'replica-4'];
-/** In a transaction: what it has filled in last is not committed. */
+/** Kills the replica inside a transaction, so its last batch is not committed. */
 const DEATH: Fault = { after: 'filled in', signal: 'SIGKILL' };
 
 export async function play(stage: Stage): Promise<void> {

@@ -1,8 +1,8 @@
-/** So many at a time. */
+/** Number of concurrent customers. */
 const CUSTOMERS = 20;
 const ORDERS = 100;
 
-/** Customers who add items to random orders, until they have added so many in all. */
+/** Simulates customers who add items to random orders, `items` in total. */
 export async function serveCustomers(
   items: number,
   add: (order: string) => Promise<void>,

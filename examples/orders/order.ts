@@ -1,10 +1,10 @@
 import { readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
-/** How many items each order has is in a file of its own, as it could be in any store without transactions. */
+/** Each order's item count is in a separate file. The files represent any store without transactions. */
 const directory = process.env.ORDERS ?? '.';
 
-/** Reads, and then writes. Whoever does the same in between is overwritten. */
+/** A read-modify-write that is not atomic: a concurrent update between the read and the write is lost. */
 export async function addItem(order: string): Promise<void> {
   const file = join(directory, order);
   const items = Number(await readFile(file, 'utf8'));

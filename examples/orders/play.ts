@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { say, type Stage } from '../stage/stage.ts';
 
 const SHOPS = ['shop-1', 'shop-2', 'shop-3'];
-/** Added by each shop. */
+/** Number of items that each shop adds. */
 const ITEMS = 1_000;
 const ORDERS = Array.from({ length: 100 }, (_, number) => `order-${String(number)}`);
 
@@ -14,7 +14,7 @@ export async function play(stage: Stage): Promise<void> {
   await round(stage, 'main.ts');
 }
 
-/** The embedded API server has one inside. */
+/** Only needed on a real cluster: the embedded API server includes a lock server. */
 async function startLockServer(stage: Stage): Promise<void> {
   const server = await stage.worker('lock-server', {
     program: new URL('../../src/cli/main.ts', import.meta.url),

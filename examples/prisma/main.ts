@@ -15,7 +15,7 @@ if (!(await isMigrated())) {
       console.log('has migrated the database');
     });
   } finally {
-    // After a failure, too: so the next replica need not wait until this one counts as dead.
+    // Close after a failure too, so that the next replica does not have to wait for the TTL to expire.
     await leasehold.close();
   }
 }

@@ -7,7 +7,7 @@ import { Client, DatabaseError } from 'pg';
 const CONFIG = fileURLToPath(new URL('prisma.config.ts', import.meta.url));
 const NO_SUCH_TABLE = '42P01';
 
-/** Runs Prisma, and ends it when the signal aborts. Resolves only when it has ended, as the lock is released then. */
+/** Runs Prisma, and kills it when the signal aborts. Waits for Prisma to exit, because the lock is released next. */
 export async function migrate(signal: AbortSignal): Promise<void> {
   signal.throwIfAborted();
   const words = ['migrate', 'deploy', '--config', CONFIG];

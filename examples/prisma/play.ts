@@ -8,7 +8,7 @@ export async function play(stage: Stage): Promise<void> {
   const environment = {
     DATABASE_URL: database.url,
     PORT: '0',
-    // Prisma asks nobody for a newer version, and leaves nothing in the directory for temporary files.
+    // Stop Prisma from checking for updates and from leaving files in the temporary directory.
     CHECKPOINT_DISABLE: '1',
     JITI_FS_CACHE: 'false',
   };

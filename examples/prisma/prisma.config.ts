@@ -1,7 +1,7 @@
 import { PrismaPg } from '@prisma/adapter-pg';
 import { defineConfig } from 'prisma/config';
 
-/** Migrates through the driver of Node, so that Prisma downloads no engine. */
+/** Migrates through the Node.js driver, so that Prisma does not download an engine. */
 export default defineConfig({
   schema: 'schema.prisma',
   migrations: { path: 'migrations' },
@@ -9,7 +9,7 @@ export default defineConfig({
   engine: 'js',
   adapter: () =>
     Promise.resolve(
-      // Idle connections keep the command from ending.
+      // Idle connections would keep the command from exiting.
       new PrismaPg({ connectionString: process.env.DATABASE_URL, idleTimeoutMillis: 100 }),
     ),
 });

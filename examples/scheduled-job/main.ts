@@ -1,24 +1,24 @@
 /**
- * One of many Pods that see to the daily report: each day has one, written by one of them, and by another if
- * that dies in the middle.
+ * One of many Pods that produce the daily report. One Pod writes each day's report. If that Pod dies in the middle,
+ * another Pod writes the report.
  */
 import { connect } from 'leasehold';
 import { Pool } from 'pg';
 import { addUp, daysWithoutReport, store } from './reports.ts';
 
 const database = new Pool({ connectionString: process.env.DATABASE_URL });
-// A connection that the server has ended: whoever uses it is told, too.
+// The server closed an idle connection. Without a listener, this event would crash the process.
 database.on('error', (error) => console.error(error.message));
 
 const leasehold = await connect({
   releaseOnSignals: true,
-  // It goes on with the next tick.
+  // After a failed run, the job continues with the next tick.
   onEvent: (event) => {
     if (event.type === 'run-failed') console.error(`${event.outcome}: ${event.error}`);
   },
 });
 
-// Six ticks a night for one report: a tick is never run twice, so the later ones write what is missing.
+// Six ticks per night for one report: a tick never runs twice, so the later ticks act as retries.
 const job = leasehold.job('daily-report', {
   cron: process.env.SCHEDULE ?? '*/10 3 * * *',
   atMost: '9m',

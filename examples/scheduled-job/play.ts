@@ -6,7 +6,7 @@ import type { Fault, Worker } from '../stage/worker.ts';
 const DAY_SECONDS = 4;
 const REPORTS = 4;
 const LOOK_AGAIN_MS = 100;
-/** Before anything is stored. */
+/** A Pod prints this text before it stores the report. */
 const MIDDLE = 'adds up';
 
 export async function play(stage: Stage): Promise<void> {
@@ -48,7 +48,7 @@ async function untilReports(database: Database, wanted: number): Promise<void> {
   }
 }
 
-/** Counts anew, from the first day on that has a report until the last. */
+/** Recounts the sales from the first to the last day with a report, and prints how the reports compare. */
 async function tell({ client }: Database): Promise<void> {
   const { rows } = await client.query<{
     days: number;

@@ -6,14 +6,14 @@ export interface Totals {
 }
 
 export interface Report extends Totals {
-  /** The key: there is one report of a day. */
+  /** The primary key: there is one report per day. */
   readonly dayEnd: Date;
   readonly author: string;
 }
 
 const DAY = process.env.DAY ?? '24 hours';
 
-/** From the day after the last report on; and if there is none yet, from that of the first sale. */
+/** Starts on the day after the last report or, if there is no report yet, on the day of the first sale. */
 const WITHOUT_REPORT = `
   select generate_series(
     coalesce(
@@ -28,12 +28,12 @@ const ADD_UP = `
   select count(*)::int as sales, coalesce(sum(amount), 0) as revenue
   from reports.sale where at >= $1::timestamptz - $2::interval and at < $1`;
 
-/** Does nothing where there is one: what comes late is not written a second time. */
+/** Does nothing if the report exists, so a late writer cannot store a duplicate. */
 const STORE = `
   insert into reports.report (day_end, sales, revenue, author) values ($1, $2, $3, $4)
   on conflict do nothing`;
 
-/** The ends of all days that are over and have no report, in their order. */
+/** Returns the end time of every completed day that has no report, oldest first. */
 export async function daysWithoutReport(database: Pool, now: Date): Promise<readonly Date[]> {
   const { rows } = await database.query<{ day_end: Date }>(WITHOUT_REPORT, [now, DAY]);
   return rows.map(({ day_end }) => day_end);
@@ -46,7 +46,7 @@ export async function addUp(database: Pool, dayEnd: Date): Promise<Totals> {
   return totals;
 }
 
-/** @returns false when there was a report of that day */
+/** @returns false if that day already has a report */
 export async function store(database: Pool, report: Report): Promise<boolean> {
   const { dayEnd, sales, revenue, author } = report;
   const { rowCount } = await database.query(STORE, [dayEnd, sales, revenue, author]);

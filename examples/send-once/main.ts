@@ -3,7 +3,7 @@ import { connect, isLeaseholdError, type Held } from 'leasehold';
 import { Pool } from 'pg';
 
 const database = new Pool({ connectionString: process.env.DATABASE_URL });
-// A connection that the server has ended: whoever uses it is told, too.
+// The server closed an idle connection. Without a listener, this event would crash the process.
 database.on('error', (error) => console.error(error.message));
 const leasehold = await connect({ releaseOnSignals: true });
 
@@ -27,7 +27,7 @@ async function change(sql: string, id: number, fence: bigint): Promise<void> {
   if (rowCount === 0) throw new Error(`a later holder has invoice ${String(id)}`);
 }
 
-/** The service sends one e-mail for a key, however often it is asked. */
+/** The mail service sends one e-mail per idempotency key, even if the request is repeated. */
 async function sendInvoice(id: number): Promise<void> {
   const response = await fetch(process.env.MAIL_URL ?? '', {
     method: 'POST',

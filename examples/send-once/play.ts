@@ -5,7 +5,7 @@ import { startDatabase } from '../stage/database.ts';
 import { say, type Stage } from '../stage/stage.ts';
 import type { Fault, Worker } from '../stage/worker.ts';
 
-/** The invoice is claimed, and not sent. */
+/** A Pod prints this text after it has claimed the invoice and before it sends the invoice. */
 const MIDDLE = 'sends invoice 2';
 
 export async function play(stage: Stage): Promise<void> {
@@ -35,14 +35,14 @@ export async function play(stage: Stage): Promise<void> {
   );
 }
 
-/** Stands for a mail service that knows idempotency keys. */
+/** Simulates a mail service that supports idempotency keys. */
 async function startMail(stage: Stage): Promise<{ url: string; asked: Map<string, number> }> {
   const asked = new Map<string, number>();
   const server = createServer((request, response) => {
     const key = String(request.headers['idempotency-key']);
     asked.set(key, (asked.get(key) ?? 0) + 1);
     request.resume();
-    // A process that was frozen for long would write to a connection that has ended.
+    // Disable keep-alive: a process that was frozen for a long time would reuse a closed connection.
     response.setHeader('connection', 'close').end('{}');
   });
   server.listen(0, '127.0.0.1');

@@ -1,6 +1,6 @@
 /**
- * Stands for what is done about an order outside of the database, and so may be done twice: by an owner who dies
- * or is too late, and by the next one. A real courier is given the number of the order, and sends it once.
+ * Simulates a side effect outside of the database. It may run twice: once in an owner that dies or loses the shard, and
+ * again in the next owner. A real courier would deduplicate by order number.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 

@@ -1,6 +1,6 @@
 /**
- * One of many consumers of a table of orders. The orders of a customer are handled one after the other, and each
- * of them once, while consumers come, go, freeze and die.
+ * One of many consumers of a table of orders. The orders of a customer are processed in sequence and exactly once, even
+ * while consumers start, stop, freeze and crash.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { connect } from 'leasehold';
@@ -11,12 +11,12 @@ import { SHARDS, enter, nextOrder, send } from './orders.ts';
 const LOOK_AGAIN_MS = 250;
 
 const database = new Pool({ connectionString: process.env.DATABASE_URL });
-// A connection that the server has ended: whoever uses it is told, too.
+// The server closed an idle connection. Without a listener, this event would crash the process.
 database.on('error', (error) => console.error(error.message));
 
 const leasehold = await connect({
   releaseOnSignals: true,
-  // Such as a database that is away: the shard is begun again after a while.
+  // After a failure, such as a database outage, the shard's callback is restarted with a delay.
   onEvent: (event) => {
     if (event.type === 'shard-failed')
       console.error(`shard ${String(event.shard)}: ${event.error}`);
@@ -29,11 +29,11 @@ await leasehold.shards('orders', { count: SHARDS }).run(async ({ shard, signal, 
   while (isOwner && !signal.aborted) {
     const order = await nextOrder(database, shard);
     if (order === undefined) {
-      // Rejects when the shard is to go: that ends the work as well as a return does.
+      // Rejects when the shard must be handed over, which ends the callback just like a return.
       await pause(LOOK_AGAIN_MS, undefined, { signal });
     } else {
       await callCourier(order);
-      // Nothing is written also if it was sent by then, by a write whose answer was lost.
+      // `send` also returns false if an earlier write succeeded but its response was lost, so check the ownership.
       isOwner = (await send(database, owner, order)) || (await enter(database, owner));
     }
   }

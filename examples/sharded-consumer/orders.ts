@@ -1,16 +1,16 @@
 import type { Pool } from 'pg';
 
-/** As the table has them. */
+/** Must match the number of shards in schema.sql. */
 export const SHARDS = 8;
 
-/** Who owns a shard, by the fence under which that was given. */
+/** The owner of a shard, and the fencing token with which it acquired the shard. */
 export interface Owner {
   readonly shard: number;
   readonly fence: bigint;
   readonly name: string;
 }
 
-/** From here on earlier owners are refused; what they have written, later statements see. */
+/** Stores the fencing token. Earlier owners are rejected from now on, and later statements see all their writes. */
 const ENTER = `
   insert into orders.shard values ($1, $2)
   on conflict (shard) do update set fence = $2 where shard.fence <= $2`;
@@ -18,7 +18,7 @@ const ENTER = `
 const NEXT = `
   select id from orders.purchase where shard = $1 and not is_sent order by id limit 1`;
 
-/** All or nothing, for the latest owner only, and once. */
+/** Marks an order as sent: atomically, at most once, and only for the latest owner. */
 const SEND = `
   with owned as (
     select from orders.shard where shard = $1 and fence = $2 for update
@@ -31,19 +31,19 @@ const SEND = `
   )
   insert into orders.parcel select name, parcels, $3, $4 from counted`;
 
-/** @returns false when a later owner has been here */
+/** @returns false if a later owner has stored its fencing token */
 export async function enter(database: Pool, { shard, fence }: Owner): Promise<boolean> {
   const { rowCount } = await database.query(ENTER, [shard, fence]);
   return rowCount === 1;
 }
 
-/** The first order that is not sent, if there is one. */
+/** Returns the oldest unsent order of the shard, if there is one. */
 export async function nextOrder(database: Pool, shard: number): Promise<number | undefined> {
   const { rows } = await database.query<{ id: number }>(NEXT, [shard]);
   return rows[0]?.id;
 }
 
-/** @returns false when a later owner has been here, and nothing was written */
+/** @returns false if nothing was written, because the shard has a later owner or the order is already sent */
 export async function send(database: Pool, owner: Owner, order: number): Promise<boolean> {
   const { shard, fence, name } = owner;
   const { rowCount } = await database.query(SEND, [shard, fence, order, name]);

@@ -4,11 +4,11 @@ import { startDatabase } from '../stage/database.ts';
 import { say, type Stage } from '../stage/stage.ts';
 import type { Fault, Worker } from '../stage/worker.ts';
 
-/** Not yet written down as sent. */
+/** A consumer prints this line before it marks the order as sent. */
 const IN_HAND = /^calls the courier for order (\d+)$/;
 const LOOK_AGAIN_MS = 50;
 
-/** As many new ones as others were sent: 50 are open at any time. */
+/** Adds new orders until 50 are open. */
 const SELL = `
   insert into orders.purchase (customer)
   select 'customer-' || 1 + floor(random() * 40)::int
@@ -49,7 +49,7 @@ export async function play(stage: Stage): Promise<void> {
   await tell(client);
 }
 
-/** Customers go on ordering until something has happened. */
+/** Keeps adding orders until the promise settles. */
 async function selling<T>(client: Client, happening: Promise<T>): Promise<T> {
   const over = new AbortController();
   const end = (): void => over.abort();
@@ -61,7 +61,7 @@ async function selling<T>(client: Client, happening: Promise<T>): Promise<T> {
   return happening;
 }
 
-/** Waits for it, and they go on ordering. */
+/** Keeps adding orders until this order is sent, and returns the consumer that sent it. */
 async function senderOf(client: Client, order: string): Promise<string> {
   for (;;) {
     await client.query(SELL);
@@ -74,7 +74,7 @@ async function senderOf(client: Client, order: string): Promise<string> {
   }
 }
 
-/** When all are sent: whether each is once, and in the order in which its customer has ordered. */
+/** Waits until all orders are sent. Then prints whether each was sent once, and in its customer's sequence. */
 async function tell(client: Client): Promise<void> {
   const { rows } = await client.query<Record<'open' | 'orders' | 'parcels' | 'early', number>>(
     `with parcel as (

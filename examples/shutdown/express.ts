@@ -1,4 +1,4 @@
-/** An Express server whose requests hold locks. On SIGTERM it ends in order. */
+/** An Express server whose requests hold locks. It shuts down gracefully on SIGTERM. */
 import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import express from 'express';

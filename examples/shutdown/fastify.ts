@@ -1,4 +1,4 @@
-/** A Fastify server whose requests hold locks. On SIGTERM it ends in order. */
+/** A Fastify server whose requests hold locks. It shuts down gracefully on SIGTERM. */
 import fastify from 'fastify';
 import { connect } from 'leasehold';
 import { sendInvoice } from './invoice.ts';

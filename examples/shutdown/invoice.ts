@@ -3,7 +3,7 @@ import type { Held } from 'leasehold';
 
 const TAKES_MS = Number(process.env.TAKES_MS ?? 500);
 
-/** Stands for work that one process may do at a time. */
+/** Simulates work that only one process may do at a time. */
 export async function sendInvoice({ signal, fence }: Held): Promise<string> {
   console.log('sends an invoice');
   await pause(TAKES_MS, undefined, { signal });

@@ -6,12 +6,12 @@ const SERVES = /^serves at port (\d+)$/;
 export async function play(stage: Stage): Promise<void> {
   for (const framework of ['express', 'fastify']) {
     await endDuringRequests(stage, framework, {});
-    // The first request takes longer than the process has.
+    // The first request takes longer than the shutdown allows.
     await endDuringRequests(stage, framework, { TAKES_MS: '60000', FINISH_MS: '300' });
   }
 }
 
-/** Two requests want one lock, and the process is told to end when the first of them has it. */
+/** Sends two requests that need the same lock, then sends SIGTERM while the first request holds the lock. */
 async function endDuringRequests(
   stage: Stage,
   framework: string,

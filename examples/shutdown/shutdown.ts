@@ -2,16 +2,16 @@ import type { Server } from 'node:http';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Leasehold } from 'leasehold';
 
-/** How long requests may go on after the signal. */
+/** How long requests may continue after the signal. */
 const FINISH_MS = Number(process.env.FINISH_MS ?? 20_000);
-/** And how long after that, to stop and to release locks: below the Pod's `terminationGracePeriodSeconds` together. */
+/** Extra time to abort requests and release locks. Keep the sum below the Pod's `terminationGracePeriodSeconds`. */
 const STOP_MS = 5_000;
 const CLOSE_IDLE_MS = 100;
 
 /**
- * Ends the process on SIGTERM and Ctrl-C: stops accepting, finishes requests, releases locks.
+ * Shuts down on SIGTERM and Ctrl-C: stops accepting connections, finishes requests, releases locks and exits.
  *
- * @param stopServer - resolves when the last request was answered
+ * @param stopServer - resolves when the last response has been sent
  */
 export function shutDownOnSignals(
   leasehold: Leasehold,
@@ -20,7 +20,7 @@ export function shutDownOnSignals(
 ): void {
   const stop = (): void => {
     console.log('accepts no more requests');
-    // Connections become idle after their last request, and would keep the server for a minute.
+    // Keep-alive connections become idle after their last request, and would delay the shutdown by a minute.
     setInterval(() => server.closeIdleConnections(), CLOSE_IDLE_MS);
     void shutDown(leasehold, stopServer());
   };
@@ -29,7 +29,7 @@ export function shutDownOnSignals(
 
 async function shutDown(leasehold: Leasehold, answered: Promise<unknown>): Promise<void> {
   await Promise.race([answered, pause(FINISH_MS)]);
-  // Requests that still wait for a lock fail, and the signal of those that hold one aborts.
+  // Requests that are still waiting for a lock fail. Requests that hold a lock see their signal abort.
   await Promise.race([Promise.all([leasehold.close(), answered]), pause(STOP_MS)]);
   console.log('ends');
   process.exit();

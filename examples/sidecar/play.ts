@@ -23,7 +23,7 @@ export async function play(stage: Stage): Promise<void> {
   await second.program.printed(SENDS);
 }
 
-/** As the kubelet does it: the program starts when the sidecar serves. */
+/** Like the kubelet, starts the program only after the sidecar is ready. */
 async function startPod(stage: Stage, name: string): Promise<Pod> {
   const sidecar = await stage.worker(`${name}-sidecar`, {
     program: new URL('../../src/cli/main.ts', import.meta.url),

@@ -6,7 +6,7 @@ import type { Stage } from './stage.ts';
 const TRIES = 400;
 const BETWEEN_TRIES_MS = 50;
 
-/** A PostgreSQL of the example's own, and a connection to look at it with. */
+/** A PostgreSQL server started for the example, and a connection for inspecting its data. */
 export interface Database {
   readonly url: string;
   readonly client: Client;
@@ -14,7 +14,7 @@ export interface Database {
   run(file: URL): Promise<void>;
 }
 
-/** @throws Error where PostgreSQL is not installed */
+/** @throws Error if PostgreSQL is not installed */
 export async function startDatabase(stage: Stage): Promise<Database> {
   const { port } = stage.use(await startPostgres());
   const url = `postgres://postgres@127.0.0.1:${String(port)}/postgres`;
@@ -29,7 +29,7 @@ export async function startDatabase(stage: Stage): Promise<Database> {
   };
 }
 
-/** A server that has just been started is not yet there. */
+/** Retries, because a server that was just started does not accept connections yet. */
 async function connected(url: string): Promise<Client> {
   for (let tries = 1; ; tries += 1) {
     const client = new Client({ connectionString: url });

@@ -1,7 +1,6 @@
 /**
- * Loaded before an example into the process that is to fail: it is frozen or killed right after it has
- * printed a certain text for the first time. As a long collection of garbage, a moved virtual machine or
- * a kill by the kernel would do it, but at a moment that is the same in each run.
+ * Preloaded into an example process to inject a fault. Freezes or kills the process right after it first prints a given
+ * text. This simulates a long GC pause, a VM migration or an OOM kill, at the same point in every run.
  */
 const { FAULT_AFTER = '', FAULT_SIGNAL = 'SIGKILL' } = process.env;
 const write = process.stdout.write.bind(process.stdout) as (...words: unknown[]) => boolean;

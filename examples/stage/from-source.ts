@@ -1,6 +1,6 @@
 /**
- * Loaded before an example that runs from a clone. It stands for the package `leasehold`: the source next to it, as
- * nothing is installed or built here, with a TTL that suits the demonstration.
+ * Preloaded into an example that runs from a clone, where the package `leasehold` is neither installed nor built.
+ * Resolves that package to the source code, and sets a TTL that suits the demonstration.
  */
 import { registerHooks } from 'node:module';
 import { connect as connectTo, type ConnectOptions, type Leasehold } from '../../src/index.ts';

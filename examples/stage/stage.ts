@@ -4,14 +4,14 @@ import { join } from 'node:path';
 import { ApiServer } from '../../src/testing/index.ts';
 import { Worker, type WorkerOptions } from './worker.ts';
 
-/** Of a process that is to fail: the example shows what happens when it has passed. A busy machine needs a longer one. */
+/** TTL of a process with an injected fault: the example waits for it to expire. Increase it on a busy machine. */
 const { SHORT_TTL = '3s' } = process.env;
-/** Of the others: as long as it is by default, so that a machine that is busy is not taken for a failure. */
+/** TTL of all other processes. It equals the default, so that a busy machine does not cause an expiry. */
 const LONG_TTL = '15s';
 
-/** What an example runs on: an API server and processes, of which nothing is left afterwards. */
+/** The environment of an example: an API server and processes, which are all cleaned up at the end. */
 export class Stage implements AsyncDisposable {
-  /** The embedded API server; undefined on a cluster of the user's. */
+  /** The embedded API server, or undefined if the example runs on the user's cluster. */
   readonly server: ApiServer | undefined;
   readonly directory: string;
   readonly #stack: AsyncDisposableStack;
@@ -30,11 +30,11 @@ export class Stage implements AsyncDisposable {
     this.#environment = { KUBECONFIG: kubeconfig, NODE_COMPILE_CACHE };
   }
 
-  /** On the cluster of `KUBECONFIG` if that is set, and else on an API server of its own. */
+  /** Uses the cluster in `KUBECONFIG` if that is set. Otherwise starts an embedded API server. */
   static async start(): Promise<Stage> {
     await using stack = new AsyncDisposableStack();
     const directory = await mkdtemp(join(tmpdir(), 'leasehold-example-'));
-    // A lock server whose supervisor was killed writes there until it has ended, too.
+    // Retry, because a lock server whose supervisor was killed keeps writing to the directory until it exits.
     stack.defer(() => rm(directory, { recursive: true, force: true, maxRetries: 20 }));
     const { KUBECONFIG: given = '' } = process.env;
     const server =
@@ -45,7 +45,7 @@ export class Stage implements AsyncDisposable {
     return new Stage(server, directory, stack.move(), kubeconfig);
   }
 
-  /** Ends with the stage. */
+  /** Disposes of the resource when the stage is disposed of. */
   use<T extends AsyncDisposable>(started: T): T {
     return this.#stack.use(started);
   }

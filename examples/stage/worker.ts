@@ -8,7 +8,7 @@ const FROM_SOURCE = new URL('from-source.ts', import.meta.url).href;
 const FAULT = new URL('fault.ts', import.meta.url).href;
 
 export interface Fault {
-  /** It fails when it has printed this. */
+  /** The process receives the signal right after it prints this text. */
   readonly after: string;
   readonly signal: 'SIGSTOP' | 'SIGKILL';
 }
@@ -16,21 +16,21 @@ export interface Fault {
 export interface WorkerOptions {
   /** The program of the example. */
   readonly program: URL;
-  /** What runs the program, and its options; Node if omitted. */
+  /** The interpreter and its options. Default: Node.js. */
   readonly interpreter?: readonly string[];
   /** Whether lines of stderr count as printed, as in the log of a container. */
   readonly logsErrors?: boolean;
   readonly words?: readonly string[];
   readonly environment: Readonly<Record<string, string>>;
   readonly fault?: Fault | undefined;
-  /** Told of each line that it prints. */
+  /** Called for each line that the process prints. */
   readonly onLine?: (line: string) => void;
 }
 
-/** One process of an example: it is to an example what a Pod is in a cluster. */
+/** One process of an example. It plays the role of a Pod. */
 export class Worker implements AsyncDisposable {
   readonly name: string;
-  /** Resolves when it has ended, and rejects with what it has said if it has failed. */
+  /** Resolves when the process exits. Rejects with its stderr if the exit code is not 0. */
   readonly finished: Promise<void>;
   readonly #process: SupervisedProcess;
   readonly #lines: string[] = [];
@@ -43,11 +43,11 @@ export class Worker implements AsyncDisposable {
     this.#process = child;
     this.#onLine = onLine;
     this.finished = this.#untilFinished();
-    // Whoever waits for the end learns of it; what is ended by us, nobody waits for.
+    // Avoid an unhandled rejection: not every caller awaits `finished`.
     this.finished.catch(() => undefined);
   }
 
-  /** @param directory - is removed, should this process be killed */
+  /** @param directory - is removed if the current process is killed */
   static async start(name: string, directory: string, options: WorkerOptions): Promise<Worker> {
     const { program, words = [], environment, fault, onLine = () => undefined } = options;
     const node = [process.execPath, '--import', FROM_SOURCE, ...(fault ? ['--import', FAULT] : [])];
@@ -68,7 +68,7 @@ export class Worker implements AsyncDisposable {
     return worker;
   }
 
-  /** Resolves with the match of the first line that has one. */
+  /** Waits for the first printed line that matches the pattern, and returns the match. */
   async printed(pattern: RegExp): Promise<RegExpExecArray> {
     for (;;) {
       for (const line of this.#lines) {
@@ -83,7 +83,7 @@ export class Worker implements AsyncDisposable {
     }
   }
 
-  /** How many lines match. */
+  /** Returns the number of printed lines that match the pattern. */
   count(pattern: RegExp): number {
     return this.#lines.filter((line) => pattern.test(line)).length;
   }
@@ -92,7 +92,7 @@ export class Worker implements AsyncDisposable {
     this.#process.signal(signal);
   }
 
-  /** A frozen one, too, which would not take a kinder signal. */
+  /** Uses SIGKILL, because a frozen process does not handle other signals. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#process.end('SIGKILL');
   }

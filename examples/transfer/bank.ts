@@ -7,16 +7,16 @@ export interface Transfer {
   readonly amount: number;
 }
 
-/** What is written to an account, by a holder of its lock. */
+/** A change to an account, made by the holder of the account's lock. */
 export interface Entry {
   readonly account: string;
-  /** Without one nothing is written. */
+  /** Without a fencing token, the write is rejected. */
   readonly fence: bigint | undefined;
   readonly amount: number;
   readonly transfer: string;
 }
 
-/** Another holds the account's lock, or has held it since. What was written before that stays. */
+/** Another process has acquired the account's lock in the meantime. Earlier writes stay in effect. */
 export class TooLateError extends Error {}
 
 const AT_A_TIME = 20;
@@ -25,10 +25,10 @@ const OPEN = `
   select id, source, target, amount from transfer
   where state in ('asked', 'debited') order by id limit ${String(AT_A_TIME)}`;
 
-/** Writes, so that from here on whoever held the lock before is refused. */
+/** Stores the fencing token, so that writes from earlier lock holders are rejected from now on. */
 const ENTER = 'update account set fence = $2 where name = $1 and fence <= $2 returning balance';
 
-/** Both or nothing, and only for the holder who was here last. */
+/** Atomic, and succeeds only for the holder whose fencing token is stored. */
 const DEBIT = `
   with debited as (
     update account set balance = balance - $3 where name = $1 and fence = $2 returning 1
@@ -46,16 +46,16 @@ export class Bank {
 
   constructor(url: string | undefined) {
     this.#database = new Pool({ connectionString: url });
-    // A connection that the server has ended: whoever uses it is told, too.
+    // The server closed an idle connection. Without a listener, this event would crash the process.
     this.#database.on('error', (error) => console.error(error.message));
   }
 
-  /** Transfers from accounts of this bank that are not at their end: the first ones. */
+  /** Returns the first unfinished transfers from accounts of this bank. */
   async open(): Promise<readonly Transfer[]> {
     return (await this.#database.query<Transfer>(OPEN)).rows;
   }
 
-  /** @returns the balance, which nobody else changes as long as the lock is held */
+  /** @returns the balance, which no other process changes while the lock is held */
   async enter(account: string, fence: bigint | undefined): Promise<number> {
     const { rows } = await this.#database.query<{ balance: number }>(ENTER, [account, fence]);
     const [entered] = rows;
@@ -78,7 +78,7 @@ export class Bank {
     return rowCount === 1;
   }
 
-  /** Takes the amount, which may be 0, and notes in the journal how far the transfer is. */
+  /** Debits the amount, which may be 0, and records the state of the transfer in the journal. */
   async debit(entry: Entry, state: 'debited' | 'done' | 'refused'): Promise<void> {
     await this.#write(DEBIT, entry, state);
   }

@@ -10,7 +10,7 @@ export function bankOf(account: string): Bank {
   return account.startsWith('north/') ? banks.north : banks.south;
 }
 
-/** One of those that are not at their end: any, so that not all processes want the same. */
+/** Picks an unfinished transfer at random, so that the processes do not all compete for the same one. */
 export async function openTransfer(): Promise<Transfer | undefined> {
   const open = (await Promise.all([banks.north.open(), banks.south.open()])).flat();
   return open[Math.floor(Math.random() * open.length)];

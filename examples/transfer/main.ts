@@ -1,6 +1,6 @@
 /**
- * Transfers money between accounts of two banks, whose databases know nothing of each other: what one process
- * has begun and not ended, another one ends.
+ * Transfers money between accounts of two banks that have independent databases. If a process leaves a transfer
+ * unfinished, another process completes it.
  */
 import { connect, isLeaseholdError } from 'leasehold';
 import { TooLateError, type Transfer } from './bank.ts';
@@ -8,13 +8,13 @@ import { bankOf, closeBanks, openTransfer } from './banks.ts';
 
 const leasehold = await connect({ releaseOnSignals: true });
 
-/** Goes on where the transfer is, whoever has brought it there. */
+/** Continues the transfer from its recorded state, whichever process started it. */
 async function perform({ id, source, target, amount }: Transfer): Promise<void> {
   const [payer, payee] = [bankOf(source), bankOf(target)];
   await leasehold.lockAll([source, target]).run(async ({ fences }) => {
     const debit = { account: source, fence: fences[source], amount, transfer: id };
     const credit = { account: target, fence: fences[target], amount, transfer: id };
-    // First of all, in both: what is read after that is what earlier holders have left for good.
+    // Store the fencing tokens in both banks first. Earlier holders can then no longer change the data read below.
     const balance = await payer.enter(source, debit.fence);
     await payee.enter(target, credit.fence);
 
@@ -41,13 +41,13 @@ try {
     try {
       await perform(next);
     } catch (error) {
-      // How far it is, the journal knows.
+      // Safe to retry later: the journal records the state of the transfer.
       if (!(error instanceof TooLateError) && !isLeaseholdError(error, 'LOST')) throw error;
       console.log(`${next.id}: ${error.message}`);
     }
   }
 } finally {
-  // Also after a failure: so others need not wait until this process is taken for dead.
+  // Close after a failure too, so that other processes do not have to wait for the TTL to expire.
   await leasehold.close();
   await closeBanks();
 }

@@ -1,6 +1,6 @@
 /**
- * NOT TO BE COPIED: each step is a transaction, and the two of them are none. Who dies between them takes the
- * money along.
+ * NOT TO BE COPIED: the debit and the credit are separate transactions. If the process dies between them, the money is
+ * lost.
  */
 import { Pool } from 'pg';
 import { closeBanks, openTransfer } from './banks.ts';
@@ -9,7 +9,7 @@ const north = new Pool({ connectionString: process.env.NORTH_URL });
 const south = new Pool({ connectionString: process.env.SOUTH_URL });
 const databaseOf = (account: string): Pool => (account.startsWith('north/') ? north : south);
 
-/** No two processes take the same. */
+/** Claims a transfer, so that no two processes work on the same one. */
 const TAKE = `update transfer set state = 'done' where id = $1 and state = 'asked'`;
 const DEBIT = 'update account set balance = balance - $2 where name = $1 and balance >= $2';
 const REFUSE = `update transfer set state = 'refused' where id = $1`;

@@ -11,7 +11,7 @@ const AT_FIRST = 100;
 
 interface Banks {
   readonly clients: readonly Client[];
-  /** Where a teller finds them. */
+  /** The URLs of the databases, for the teller processes. */
   readonly environment: Readonly<Record<string, string>>;
 }
 
@@ -41,7 +41,7 @@ async function startBanks(stage: Stage): Promise<Banks> {
   };
 }
 
-/** All transfers, with banks as at their beginning. */
+/** Resets both banks and runs all transfers. */
 async function round(
   stage: Stage,
   { clients, environment }: Banks,
@@ -69,7 +69,7 @@ async function round(
   say(`${`${program}${signal ? how[signal] : ''}`.padEnd(35)}${facts.join('; ')}`);
 }
 
-/** Compares each account with what the journals say. */
+/** Compares the balance of each account with the journals. */
 async function audit(banks: readonly Client[]): Promise<string> {
   const wanted = new Map<string, number>();
   const add = (account: string, amount: number): void => {

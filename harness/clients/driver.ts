@@ -25,7 +25,7 @@ export const APIS: readonly Api[] = selectedLanguages().flatMap((language) => [
     : []),
 ]);
 
-/** A program that calls a client as its input says. README.md describes the protocol. */
+/** A program that reads commands from stdin and calls a client library. README.md describes the protocol. */
 export class Driver implements AsyncDisposable {
   readonly program: Program;
   readonly #pending = new Map<string, (response: Response) => void>();

@@ -5,7 +5,7 @@ import { type KubeconfigUser, renderKubeconfig } from './kubeconfig.ts';
 import { RequestCounts } from './metrics.ts';
 import { grant, type PolicyRule, type Subject } from './objects.ts';
 
-// What tests create. The namespace controller would ask discovery; this list is shorter and faster.
+// The resources that tests create. The namespace controller would use discovery, but a fixed list is faster.
 const CONTENTS = [
   '/apis/coordination.k8s.io/v1/namespaces/{namespace}/leases',
   '/api/v1/namespaces/{namespace}/pods',
@@ -15,21 +15,21 @@ const CONTENTS = [
   '/apis/rbac.authorization.k8s.io/v1/namespaces/{namespace}/roles',
 ];
 
-/** All that another process needs to use a running cluster. Plain data. */
+/** Everything that another process needs to use a running cluster. Serializable as JSON. */
 export interface ClusterConnection {
   readonly url: string;
-  /** Signs the serving certificate and client certificates, its key included. */
+  /** The CA, with its private key. It signs the serving certificate and the client certificates. */
   readonly authority: KeyPair;
   readonly adminToken: string;
   /** Undefined on the embedded API server. */
   readonly adminCertificate?: KeyPair;
-  /** A file: admin by client certificate. */
+  /** Path of an admin kubeconfig that uses a client certificate. */
   readonly kubeconfigPath: string;
-  /** A file: admin by token. */
+  /** Path of an admin kubeconfig that uses a token. */
   readonly tokenKubeconfigPath: string;
 }
 
-/** A running cluster seen from any process: everything but starting and stopping it. */
+/** Access to a running cluster from any process. Cannot start or stop the cluster. */
 export class ClusterAccess extends ApiClient {
   readonly connection: ClusterConnection;
 
@@ -59,7 +59,7 @@ export class ClusterAccess extends ApiClient {
     return this.connection.tokenKubeconfigPath;
   }
 
-  /** The text of a kubeconfig, of the admin by client certificate where there is one, unless told. */
+  /** Returns the text of a kubeconfig. The default user is the admin, with a client certificate if there is one. */
   kubeconfig(user: KubeconfigUser = this.#admin()): string {
     return renderKubeconfig(this.url, this.ca, user);
   }
@@ -74,29 +74,29 @@ export class ClusterAccess extends ApiClient {
   }
 
   /**
-   * The requests that the server has answered since it started. It counts a request a moment after
-   * it has answered, and a watch when the watch ends: poll for the number you expect.
+   * Counts the requests that the server has handled since it started. The server counts a request shortly after the
+   * response, and a watch when the watch ends, so poll for the number you expect.
    */
   async countRequests(): Promise<RequestCounts> {
     return RequestCounts.parse(await this.metrics());
   }
 
-  /** Creates a namespace, of a fresh name unless told, and returns its name. */
+  /** Creates a namespace, with a random name by default, and returns its name. */
   async createNamespace(name = `test-${randomUUID().slice(0, 8)}`): Promise<string> {
     await this.expect('POST', '/api/v1/namespaces', { metadata: { name } });
     return name;
   }
 
   /**
-   * Deletes a namespace with what is in it. No controller manager runs here, so the work of its
-   * namespace controller is done by hand: empty the namespace, then take the finalizer away. The
-   * embedded API server does it by itself.
+   * Deletes a namespace and its contents. No controller manager runs here, so this method does the work of the
+   * namespace controller: it empties the namespace, then removes the finalizer. The embedded API server does both by
+   * itself.
    */
   async deleteNamespace(name: string): Promise<void> {
     const path = `/api/v1/namespaces/${name}`;
     await this.expect('DELETE', path);
     for (const collection of CONTENTS) {
-      // No kubelet either: a Pod without a grace period goes at once.
+      // No kubelet runs either, so Pods are only removed if the grace period is 0.
       const target = `${collection.replace('{namespace}', name)}?gracePeriodSeconds=0`;
       await this.#expectOneOf([200, 404], 'DELETE', target);
     }
@@ -107,8 +107,8 @@ export class ClusterAccess extends ApiClient {
   }
 
   /**
-   * Creates a Pod, and its ServiceAccount unless that is there. No kubelet exists: the Pod is assigned
-   * to a node by name and stays Pending for ever.
+   * Creates a Pod, and its ServiceAccount if that is missing. There is no kubelet: the Pod is assigned to a node by
+   * name and stays Pending forever.
    */
   async createPod(
     namespace: string,
@@ -142,8 +142,8 @@ export class ClusterAccess extends ApiClient {
   }
 
   /**
-   * Grants by RBAC in a namespace; resolves once it is effective. Nothing on the embedded API server,
-   * where everything is allowed.
+   * Grants RBAC permissions in a namespace, and resolves once they are effective. Does nothing on the embedded API
+   * server, which allows everything.
    */
   async grant(namespace: string, subject: Subject, rules: readonly PolicyRule[]): Promise<void> {
     if (this.connection.adminCertificate) await grant(this, namespace, subject, rules);

@@ -3,17 +3,17 @@ import { SupervisedProcess } from '../process/process.ts';
 
 const startTimeoutMilliseconds = 180_000;
 
-/** A network of a node, in which the API server listens. */
+/** The network namespace of a test node, in which the API server listens. */
 export interface ClusterNetwork {
-  /** Of the API server, as this host and Pods reach it. */
+  /** The address at which this host and Pods reach the API server. */
   readonly address: string;
-  /** The command that starts a program there and becomes it. */
+  /** The command prefix that executes a program inside the network namespace. */
   readonly prefix: readonly string[];
 }
 
 export interface ApiServerOptions {
   readonly binary: string;
-  /** Of its log file. */
+  /** The base name of the log file. */
   readonly name: string;
   /** Holds the files that `server.ts` writes: certificates, keys and the token file. */
   readonly directory: string;
@@ -94,13 +94,13 @@ function apiServerArguments(options: ApiServerOptions): string[] {
 const alone: readonly string[] = [
   '--bind-address=127.0.0.1',
   '--authorization-mode=RBAC',
-  // A loopback address is refused as an endpoint of the `kubernetes` Service, again and again.
+  // The endpoint reconciler would keep failing, because a loopback address is not a valid Service endpoint.
   '--endpoint-reconciler-type=none',
 ];
 
 function withNode(network: ClusterNetwork, file: (name: string) => string): string[] {
   return [
-    // The network is the node's: nobody else is in it.
+    // Safe, because the node has a private network namespace.
     '--bind-address=0.0.0.0',
     `--advertise-address=${network.address}`,
     '--authorization-mode=Node,RBAC',

@@ -8,7 +8,7 @@ import type { PolicyRule } from './objects.ts';
 
 const NAME = 'application';
 
-/** What applications may do, as `docs/getting-started.md` says. */
+/** The RBAC rules for applications, read from `docs/getting-started.md`. */
 export function applicationRules(): readonly PolicyRule[] {
   return manifestsIn('docs/getting-started.md').flatMap(({ rules }) => rules ?? []);
 }
@@ -18,7 +18,7 @@ export function rulesOfRole(name: string): readonly PolicyRule[] {
   return find(manifestsOf('deploy/rbac-roles.yaml'), 'ClusterRole', name).rules ?? [];
 }
 
-/** An ordinary user who may do in this namespace what `docs/getting-started.md` says, and nothing else. */
+/** Creates a user with exactly the permissions of `docs/getting-started.md` in this namespace. */
 export async function applicationUser(
   cluster: ClusterAccess,
   namespace: string,
@@ -30,8 +30,8 @@ export async function applicationUser(
 const files = new Map<string, Promise<string>>();
 
 /**
- * A kubeconfig file of such a user, made once per namespace. On the embedded API server everything is allowed to
- * everybody: there it is the administrator's.
+ * Returns the path of a kubeconfig for `applicationUser`, created once per namespace. The embedded API server allows
+ * everything, so there the admin's kubeconfig is returned.
  */
 export function applicationKubeconfig(cluster: ClusterAccess, namespace: string): Promise<string> {
   if (!cluster.connection.adminCertificate) return Promise.resolve(cluster.kubeconfigPath);
@@ -51,14 +51,14 @@ export async function kubeconfigFile(
   name: string,
   user: KubeconfigUser,
 ): Promise<string> {
-  // Goes with the cluster. Several test processes may write it, each the whole of it.
+  // The directory is removed with the cluster. The PID in the file name keeps test processes from sharing a file.
   const directory = dirname(cluster.kubeconfigPath);
   const file = join(directory, `${name}.${String(process.pid)}.kubeconfig`);
   await writeFile(file, cluster.kubeconfig(user), { mode: 0o600 });
   return file;
 }
 
-/** A Pod that nobody runs, and a kubeconfig file with the token that it would have. */
+/** Creates a Pod object that no kubelet runs, and a kubeconfig file with the Pod's token. */
 export async function podOf(
   cluster: ClusterAccess,
   namespace: string,

@@ -14,17 +14,17 @@ const apiServerModule = import.meta.dirname;
 const etcdModule = join(import.meta.dirname, 'etcd');
 
 /**
- * Finds kube-apiserver and etcd: in the directory KUBEBUILDER_ASSETS, else in the cache, else builds
- * them with Go into the cache.
+ * Finds kube-apiserver and etcd in the directory KUBEBUILDER_ASSETS, or else in the cache. If they are missing from the
+ * cache, builds them with Go.
  *
- * @throws ClusterUnavailableError when there is no way to get them.
+ * @throws ClusterUnavailableError if they can be neither found nor built.
  */
 export async function findBinaries(): Promise<Binaries> {
   const assets = process.env.KUBEBUILDER_ASSETS;
   if (assets !== undefined && assets !== '') {
     return findAssets(assets);
   }
-  // One after the other: each build alone keeps every core busy.
+  // Build sequentially: a single build already uses every core.
   const etcd = await findEtcd();
   const apiServer = await findKubernetesProgram('kube-apiserver', '4 minutes');
   return { apiServer, etcd };
@@ -43,7 +43,7 @@ export async function findEtcd(): Promise<string> {
   });
 }
 
-/** Finds or builds the client-go elector, once per content of its source and its module. */
+/** Finds or builds the client-go elector. It is rebuilt when its source or its Go module changes. */
 export async function findElector(): Promise<string> {
   const hash = createHash('sha256');
   for (const file of ['elector/main.go', 'go.mod', 'go.sum']) {
@@ -57,7 +57,7 @@ export async function findElector(): Promise<string> {
   });
 }
 
-/** Finds kubectl in the PATH, else in the cache, else builds it of the version of kube-apiserver. */
+/** Finds kubectl in the PATH or the cache, or else builds it at the same version as kube-apiserver. */
 export async function findKubectl(): Promise<string> {
   for (const directory of (process.env.PATH ?? '').split(delimiter)) {
     const candidate = join(directory, 'kubectl');
@@ -66,7 +66,7 @@ export async function findKubectl(): Promise<string> {
   return findKubernetesProgram('kubectl', 'a minute');
 }
 
-/** Finds a program of Kubernetes in the cache, else builds it of the version of kube-apiserver. */
+/** Finds a Kubernetes program in the cache, or else builds it at the same version as kube-apiserver. */
 export async function findKubernetesProgram(name: string, duration: string): Promise<string> {
   return buildOnce({
     module: apiServerModule,
@@ -87,7 +87,7 @@ async function findAssets(directory: string): Promise<Binaries> {
   return binaries;
 }
 
-/** Where everything is kept that takes long to make. */
+/** The cache directory for everything that is slow to build. */
 export function cacheRoot(): string {
   const configured = process.env.XDG_CACHE_HOME;
   const cache =
@@ -113,7 +113,7 @@ export async function pinnedVersion(directory: string, module: string): Promise<
   throw new Error(`${join(directory, 'go.mod')} does not require ${module}`);
 }
 
-/** What makes a program of Kubernetes know its version. */
+/** The linker flag that sets the version which a Kubernetes program reports. */
 export function versionFlag(version: string): string {
   return `-X k8s.io/component-base/version.gitVersion=v${version}`;
 }

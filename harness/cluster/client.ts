@@ -6,20 +6,20 @@ import type { KeyPair } from './certificates.ts';
 export type Method = 'GET' | 'HEAD' | 'OPTIONS' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
 
 export interface RequestOptions {
-  /** Default: `application/json`, and for a patch that of a merge patch. */
+  /** Default: `application/json`, or `application/merge-patch+json` for PATCH. */
   readonly contentType?: string;
   readonly headers?: Readonly<Record<string, string>>;
   /** Default: the admin token. */
   readonly token?: string;
   readonly signal?: AbortSignal;
-  /** Default: 10,000. */
+  /** Default: 60,000. */
   readonly timeoutMilliseconds?: number;
 }
 
 export interface ApiResponse<Body> {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
-  /** Parsed where the server sent JSON, else the text. */
+  /** Parsed if the server sent JSON, otherwise the raw text. */
   readonly body: Body;
 }
 
@@ -28,7 +28,7 @@ export interface WatchEvent<ApiObject> {
   readonly object: ApiObject;
 }
 
-/** The server refused a request that a test takes for granted. */
+/** The server rejected a request that the test expected to succeed. */
 export class ApiRequestError extends Error {
   override readonly name = 'ApiRequestError';
   readonly status: number;
@@ -39,7 +39,7 @@ export class ApiRequestError extends Error {
   }
 }
 
-/** Ends a test that hangs: many files may ask one server at once, on a machine that is busy. */
+/** Only meant to end a test that hangs. It is long because many test files may share one server on a busy machine. */
 const defaultTimeoutMilliseconds = 60_000;
 
 /**
@@ -59,7 +59,7 @@ export class ApiClient {
     this.#agent = new Agent({ ca: authority, cert: certificate, key, keepAlive: true });
   }
 
-  // The caller says what the body looks like; checking it is what the assertions are for.
+  // The caller declares the type of the body. It is not validated here: the test's assertions do that.
   async request<Body = unknown>(
     method: Method,
     path: string,
@@ -98,8 +98,8 @@ export class ApiClient {
   }
 
   /**
-   * Opens a watch and resolves once the server has answered, so that no later change is missed. The
-   * events end when the server ends the watch; abort the signal to end it from this side.
+   * Opens a watch and resolves once the server has responded, so that no later change is missed. The iterable ends when
+   * the server closes the watch. Abort the signal to close it from the client side.
    */
   async watch<ApiObject = unknown>(
     path: string,
@@ -109,7 +109,7 @@ export class ApiClient {
     return parsed(await this.follow(`${path}${separator}watch=true`, signal));
   }
 
-  /** Opens an answer without an end, such as a log that is followed, and reads its lines. */
+  /** Opens a streaming response, such as a followed log, and yields its lines. */
   async follow(path: string, signal: AbortSignal): Promise<AsyncIterable<string>> {
     const response = await this.open('GET', path, undefined, { signal });
     if (response.statusCode !== 200) {
@@ -124,7 +124,7 @@ export class ApiClient {
     this.#agent.destroy();
   }
 
-  /** Resolves with an answer whose body is still to be read. A body that is a string is sent as it is. */
+  /** Resolves with the response before its body is read. A request body that is a string is sent unchanged. */
   async open(
     method: Method,
     path: string,

@@ -46,7 +46,7 @@ export async function startElector(options: ElectorOptions): Promise<Elector> {
   return new Elector(process);
 }
 
-/** A candidate that runs client-go, and what it has reported. */
+/** A candidate process that runs client-go, and the events that it has reported. */
 export class Elector {
   readonly #process: SupervisedProcess;
   readonly #events: ElectorEvent[] = [];
@@ -75,9 +75,9 @@ export class Elector {
   }
 
   /**
-   * Waits for an event of this type, the first one unless told.
+   * Waits for an event of this type, by default its first occurrence.
    *
-   * @throws Error when the elector exits before.
+   * @throws Error if the elector exits first.
    */
   async waitFor(type: ElectorEvent['type'], occurrence = 1): Promise<ElectorEvent> {
     for (;;) {
@@ -88,7 +88,7 @@ export class Elector {
     }
   }
 
-  /** Ends the term and campaigns again after the pause: one retry period unless told. */
+  /** Ends the term and campaigns again after a pause, by default one retry period. */
   release(pauseMilliseconds?: number): void {
     const pause = toGoDuration(pauseMilliseconds) ?? '';
     this.#process.child.stdin?.write(`release ${pause}\n`);
@@ -100,7 +100,7 @@ export class Elector {
     await this.#process.exited;
   }
 
-  /** Ends the process at once: its term is not released. */
+  /** Kills the process without releasing the Lease. */
   async kill(): Promise<void> {
     await this.#process.end();
   }
@@ -110,7 +110,7 @@ export class Elector {
   }
 }
 
-/** @param line - as the elector writes it to its standard output */
+/** @param line - a line of the elector's stdout */
 export function parseEvent(line: string): ElectorEvent {
   const event = JSON.parse(line) as {
     type: ElectorEvent['type'];

@@ -1,4 +1,4 @@
-/** No API server can be had on this machine: there is no binary and none could be built. */
+/** No API server is available on this machine: the binary is missing and could not be built. */
 export class ClusterUnavailableError extends Error {
   readonly code = 'CLUSTER_UNAVAILABLE';
   override readonly name = 'ClusterUnavailableError';
@@ -10,7 +10,7 @@ export class ClusterProcessError extends Error {
   override readonly name = 'ClusterProcessError';
 }
 
-/** Runs a command of this repository, which says in one line what its user can mend. */
+/** Runs a command-line script. Prints only the message for errors that the user can fix, and the stack for others. */
 export async function runMain(main: () => Promise<void>): Promise<void> {
   try {
     await main();

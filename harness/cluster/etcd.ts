@@ -9,7 +9,7 @@ import { ClusterProcessError } from './errors.ts';
 import { SupervisedProcess } from '../process/process.ts';
 
 const startTimeoutMilliseconds = 120_000;
-/** Whether a message is compressed, and its length: alone, an empty message. */
+/** Size of the gRPC message prefix (compression flag and length). A prefix of zeros is an empty message. */
 const GRPC_PREFIX_BYTES = 5;
 /** A HealthCheckResponse of status SERVING, and its prefix. */
 const SERVING = Buffer.from([0, 0, 0, 0, 2, 8, 1]);
@@ -33,13 +33,13 @@ export class Etcd {
     this.#isDurable = isDurable;
   }
 
-  /** What the API server takes for --etcd-servers. */
+  /** The value for the API server's --etcd-servers flag. */
   get endpoint(): string {
     return `unix://${this.#socket}`;
   }
 
   async start(): Promise<void> {
-    // Nobody dials the peer and the advertised address of a single member, but they must parse.
+    // The peer URL and the advertised URL of a single member are never dialed, but they must be valid URLs.
     const unused = 'http://127.0.0.1:1';
     this.#process = await SupervisedProcess.start({
       command: this.#binary,
@@ -116,7 +116,7 @@ export class Etcd {
     throw new ClusterProcessError(`etcd rejects ${path}: ${JSON.stringify(result)}`);
   }
 
-  /** Asks by gRPC, which everything answers that an API server can keep its objects in. */
+  /** Uses the gRPC health check, which every storage backend of the API server supports. */
   async #isHealthy(): Promise<boolean> {
     return new Promise((resolve) => {
       const session = connect('http://etcd', {

@@ -12,20 +12,20 @@ export interface GoBuild {
   readonly package: string;
   readonly output: string;
   readonly linkerFlags?: string;
-  /** Whether a part of it is C, which needs a C compiler. Default: false. */
+  /** Whether the program uses cgo, which needs a C compiler. Default: false. */
   readonly isPartlyC?: boolean;
-  /** Told to the user before a build that takes its time. */
+  /** Printed before the build starts, because the build is slow. */
   readonly announcement: string;
 }
 
-/** Builds a Go program unless `output` is there already. */
+/** Builds a Go program unless `output` already exists. */
 export async function buildOnce(build: GoBuild): Promise<string> {
   if (await isExecutable(build.output)) {
     return build.output;
   }
   await mkdir(dirname(build.output), { recursive: true });
-  // The final name appears by rename alone, so an interrupted build leaves no broken program, and
-  // two builds at once (two checkouts, two test runs) both end with a whole one.
+  // Build under a temporary name and rename. An interrupted build then leaves no broken program, and concurrent builds
+  // (two checkouts, two test runs) both end with a complete one.
   const unfinished = `${build.output}.${randomUUID()}`;
   process.stderr.write(`${build.announcement}\n`);
   try {

@@ -20,7 +20,7 @@ const RULE = {
   verbs: ['get', 'list', 'watch', 'create', 'update', 'patch', 'delete', 'deletecollection'],
 };
 
-/** What the API server says to one request. */
+/** The API server's response to a Lease request. */
 export type Answer = ApiResponse<Lease & { message?: string }>;
 
 /** A pod of the guarded namespace, as an attacker or a user of the library. */
@@ -29,7 +29,7 @@ export interface Pod {
   readonly uid: string;
   readonly principal: string;
   readonly token: string;
-  /** A kubeconfig file with its token. */
+  /** Path of a kubeconfig with the Pod's token. */
   readonly kubeconfig: string;
   send(method: Method, name: string, body?: unknown, options?: RequestOptions): Promise<Answer>;
   /** Sends a merge patch. */
@@ -40,8 +40,8 @@ export interface Pod {
 export const ENFORCED = { 'leasehold.dev/guard': 'enforced' } as const;
 
 /**
- * A namespace of the shared cluster that is guarded, or has single elections that are. The policies are
- * installed as a user would, and stay: they concern what has the label only.
+ * A namespace of the shared cluster in which the guard covers all Leases, or only labelled elections. The policies are
+ * installed as a user would install them. They are never removed, because they affect only labelled objects.
  */
 export class Guarded implements AsyncDisposable {
   readonly cluster: ClusterAccess;
@@ -52,7 +52,7 @@ export class Guarded implements AsyncDisposable {
     this.namespace = namespace;
   }
 
-  /** @param labelled - the whole namespace, or the Leases that a test labels */
+  /** @param labelled - whether the guard label is on the whole namespace, or only on Leases that the test labels */
   static async open(labelled: 'namespace' | 'leases' = 'namespace'): Promise<Guarded> {
     const cluster = await sharedCluster();
     const { resources } = await cluster.expect<{ resources: { name: string }[] }>('GET', GROUP);
@@ -61,7 +61,7 @@ export class Guarded implements AsyncDisposable {
     return Guarded.install(cluster, directories, labelled);
   }
 
-  /** @param directories - of `deploy`, in the order in which a user applies them */
+  /** @param directories - subdirectories of `deploy`, in the order in which a user applies them */
   static async install(
     cluster: ClusterAccess,
     directories: readonly string[],
@@ -87,7 +87,7 @@ export class Guarded implements AsyncDisposable {
     return guarded;
   }
 
-  /** @param serviceAccount - the default one may do to Leases what applications may, and no more */
+  /** @param serviceAccount - the default one has only the Lease permissions of an application */
   async pod(name: string, serviceAccount = 'app', namespace = this.namespace): Promise<Pod> {
     const { cluster } = this;
     const subject = { kind: 'ServiceAccount', name: serviceAccount, namespace } as const;
@@ -102,14 +102,14 @@ export class Guarded implements AsyncDisposable {
     return { ...pod, name, principal: `pod:${pod.uid}`, send, merge };
   }
 
-  /** Lets it use these verbs on Leases, of which some exist for the guard only. */
+  /** Grants the ServiceAccount these verbs on Leases. Some verbs are custom verbs that only the guard checks. */
   async allow(serviceAccount: string, ...verbs: readonly string[]): Promise<void> {
     const { cluster, namespace } = this;
     const subject = { kind: 'ServiceAccount', name: serviceAccount, namespace } as const;
     await cluster.grant(namespace, subject, [{ ...RULE, verbs }]);
   }
 
-  /** Labels a namespace, its own unless told. */
+  /** Labels a namespace, by default the guarded one. */
   async label(labels: object, namespace = this.namespace): Promise<void> {
     const path = `/api/v1/namespaces/${namespace}`;
     await this.cluster.expect('PATCH', path, { metadata: { labels } });
@@ -121,7 +121,7 @@ export class Guarded implements AsyncDisposable {
     return this.cluster.expect(method, leasePath(this.namespace, name), lease);
   }
 
-  /** A kubeconfig file of a user with a client certificate, who has no Pod. */
+  /** Returns the path of a kubeconfig for a user who authenticates with a client certificate instead of a Pod token. */
   async kubeconfigOf(user: string): Promise<string> {
     const certificate = await this.cluster.clientCertificate(user);
     return kubeconfigFile(this.cluster, `${this.namespace}.user`, certificate);
@@ -135,7 +135,7 @@ export class Guarded implements AsyncDisposable {
     await this.cluster.deleteNamespace(this.namespace);
   }
 
-  /** The API server takes a new policy into account a moment after it was created. */
+  /** Waits until the guard rejects requests: a new policy takes effect shortly after it is created. */
   async #untilRefused(probes: readonly Readonly<Record<string, string>>[]): Promise<void> {
     const probe = await this.pod('probe');
     const spec = { holderIdentity: 'probe', leaseDurationSeconds: 1 };

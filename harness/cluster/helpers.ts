@@ -11,15 +11,17 @@ import type { Method } from './client.ts';
 import type { RequestCounts } from './metrics.ts';
 import { LONG_TTL } from '../util/durations.ts';
 
-/** One client, and what it has told so far. */
+/** A client, and the events that it has emitted so far. */
 export interface Client {
   readonly leasehold: Leasehold;
   readonly events: LeaseholdEvent[];
-  /** Resolves with the first event of this type, past or to come. */
+  /** Resolves with the first event of this type, even if it was emitted before the call. */
   event<T extends LeaseholdEvent['type']>(type: T): Promise<Extract<LeaseholdEvent, { type: T }>>;
 }
 
-/** A client of an ordinary user, unless the options name another kubeconfig. Its ttl outlasts what a busy machine takes. */
+/**
+ * Connects as an application user, unless the options name another kubeconfig. The long TTL tolerates a busy machine.
+ */
 export async function client(
   cluster: ClusterAccess,
   namespace: string,
@@ -77,7 +79,7 @@ export async function leaseNames(cluster: Requester, namespace: string): Promise
   return (body as { items: Lease[] }).items.map((lease) => lease.metadata.name);
 }
 
-/** Asks again until the answer satisfies; the test's own time limit ends it. */
+/** Polls until the result satisfies the predicate. Only the test's timeout limits the wait. */
 export async function until<T>(
   ask: () => Promise<T>,
   satisfies: (answer: T) => boolean,
@@ -89,7 +91,7 @@ export async function until<T>(
   }
 }
 
-/** A hundred at a time: a thousand at once would not be answered in time by a machine that is busy. */
+/** Maps in batches of 100, because 1,000 concurrent requests would time out on a busy machine. */
 export async function inTurns<T, R>(all: readonly T[], act: (one: T) => Promise<R>): Promise<R[]> {
   const results: R[] = [];
   for (let from = 0; from < all.length; from += 100) {
@@ -98,14 +100,14 @@ export async function inTurns<T, R>(all: readonly T[], act: (one: T) => Promise<
   return results;
 }
 
-/** What the server counted of Leases. */
+/** The Lease requests that the API server has counted. */
 export interface LeaseRequests {
   readonly counts: RequestCounts;
-  /** So many reads may be the server's own: of the Lease that it renews every ten seconds. */
+  /** Maximum number of reads caused by the API server itself, which renews its own Lease every ten seconds. */
   readonly readsOfServer: number;
 }
 
-/** What the server has counted of Leases while `work` ran, once at least `atLeast` has arrived. */
+/** Counts the Lease requests made while `work` runs. Polls the metrics until `arrived` returns true. */
 export async function countLeaseRequests(
   cluster: ClusterAccess,
   work: () => Promise<void>,
@@ -114,7 +116,7 @@ export async function countLeaseRequests(
   const startedAt = performance.now();
   const before = await cluster.countRequests();
   await work();
-  // The server counts a request a moment after it has answered it.
+  // The server counts a request shortly after it has sent the response.
   const counts = await until(async () => (await cluster.countRequests()).since(before), arrived);
   const readsOfServer = Math.floor((performance.now() - startedAt) / 10_000) + 1;
   return { counts, readsOfServer };

@@ -5,8 +5,8 @@ export interface KubeconfigUser {
 }
 
 /**
- * A kubeconfig with one context, whose cluster and user have these fields. As JSON, which is YAML: every client reads it
- * and nothing has to be escaped.
+ * Returns a kubeconfig with one context for this cluster and user. The format is JSON, which is valid YAML, so every
+ * client can read it and no YAML escaping is needed.
  */
 export function kubeconfigOf(cluster: object, user: object): string {
   const name = 'leasehold-test';

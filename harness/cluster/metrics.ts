@@ -1,4 +1,4 @@
-/** The labels that tests ask for; the API server counts its requests by more. */
+/** The labels that tests filter by. The API server's metric has more labels. */
 interface RequestLabels {
   readonly verb: string;
   readonly resource: string;
@@ -7,7 +7,7 @@ interface RequestLabels {
 
 /** Requests as counted by the API server. */
 export class RequestCounts {
-  /** By the labels, written as in /metrics. */
+  /** Keyed by the label string as it appears in /metrics. */
   readonly #counts: ReadonlyMap<string, number>;
 
   private constructor(counts: ReadonlyMap<string, number>) {
@@ -22,7 +22,7 @@ export class RequestCounts {
     );
   }
 
-  /** What was added since `earlier`. */
+  /** Returns the requests counted since the snapshot `earlier`. */
   since(earlier: RequestCounts): RequestCounts {
     const added = [...this.#counts].map(
       ([labels, count]) => [labels, count - (earlier.#counts.get(labels) ?? 0)] as const,

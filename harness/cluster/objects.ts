@@ -14,7 +14,7 @@ export interface PolicyRule {
 
 const rbacGroup = 'rbac.authorization.k8s.io';
 
-/** Allows `subject` what `rules` say, in one namespace. Resolves when the authorizer has seen it. */
+/** Grants `rules` to `subject` in one namespace. Resolves when the authorizer applies them. */
 export async function grant(
   client: ApiClient,
   namespace: string,
@@ -29,7 +29,7 @@ export async function grant(
     roleRef: { apiGroup: rbacGroup, kind: 'Role', name },
     subjects: [subject.kind === 'ServiceAccount' ? subject : { apiGroup: rbacGroup, ...subject }],
   });
-  // The authorizer reads from a cache that a watch keeps up to date: a few milliseconds behind.
+  // The authorizer reads from a watch cache, which lags by a few milliseconds.
   for (const rule of rules) {
     await eventually(`the role ${name}`, () => isAllowed(client, namespace, subject, rule));
   }

@@ -19,7 +19,7 @@ const hex = (at: number): string => at.toString(16).padStart(8, '0');
 
 const second = (wall: number): string => new Date(wall).toISOString().replace(/\.\d+Z$/, 'Z');
 
-/** What a real cluster notes of who wrote what, and when, is half of a Lease. */
+/** Builds realistic `managedFields`. On a real cluster, they make up half the size of a Lease. */
 function managedFields(fields: object, wall: number, apiVersion = LEASE_API_VERSION): object[] {
   return [
     {
@@ -100,7 +100,7 @@ export function populate(store: Store): void {
   }
 }
 
-/** What the kubelet reports of a container that has ended just now. */
+/** The container state that the kubelet reports for a container that has just exited. */
 export function terminated(at: number): object {
   return {
     terminated: {
@@ -117,7 +117,7 @@ export function putPod(store: Store, at: number, state?: object): void {
   store.put('pods', podObject(at, state));
 }
 
-/** As large as Pods are: some 4 KB, most of which the operator does not keep. */
+/** Builds a Pod of realistic size, about 4 KB. The operator does not cache most of these fields. */
 function podObject(at: number, state: object = { running: { startedAt: '2020-01-01T00:00:00Z' } }) {
   const environment = Array.from({ length: 40 }, (_, index) => {
     return { name: `VARIABLE_${String(index)}`, value: 'x'.repeat(60) };

@@ -6,19 +6,19 @@ import { WebSocketServer, type WebSocket } from 'ws';
 
 const PATH = /^\/api\/v1\/namespaces\/([^/]+)\/pods\/([^/]+)\/portforward\?ports=(\d+)$/;
 const [DATA, ERROR] = [0, 1];
-/** No two pieces that follow each other are equal, and some end within a header. */
+/** Chunk sizes in bytes. Consecutive sizes differ, and some chunks end inside a header. */
 const PIECES = [1, 2, 5, 1, 300, 3, 1_000, 7];
 
 /**
- * Forwards ports of Pods as API server and kubelet do by the protocol `v4.channel.k8s.io`. Pods are programs on this
- * machine. Clients get everything in small pieces: messages, their fragments, and what TCP delivers.
+ * Emulates the port forwarding of API server and kubelet, with the protocol `v4.channel.k8s.io`. Local programs act as
+ * the Pods. To test reassembly in clients, data is split into small messages, fragments and TCP writes.
  */
 export class PortForwarding {
-  /** Where the port of a Pod is on this machine: `orders-0:7118`. The others refuse connections. */
+  /** Maps a Pod's port, such as `orders-0:7118`, to a local port. Connections to other ports are refused. */
   readonly ports = new Map<string, number>();
   /** The requests, with their credentials. */
   readonly requests: { readonly url: string; readonly authorization: string | undefined }[] = [];
-  /** Answers a request; undefined forwards it. */
+  /** Returns the error response for a request, or undefined to forward the request. */
   refuse: (
     request: IncomingMessage,
   ) => { readonly status: number; readonly message: string } | undefined = () => undefined;
@@ -35,7 +35,7 @@ export class PortForwarding {
       const refusal =
         this.refuse(request) ??
         (pod === '' ? { status: 400, message: url } : undefined) ??
-        // As the API server does, which has no type for a connection.
+        // Like the API server, reject specific media types: an upgraded connection has none.
         (headers.accept === '*/*' ? undefined : { status: 406, message: 'Not Acceptable' });
       if (refusal) {
         answer(socket, refusal);
@@ -48,7 +48,7 @@ export class PortForwarding {
     });
   }
 
-  /** How many connections there are. */
+  /** The number of open connections. */
   get open(): number {
     return this.#sockets.clients.size;
   }
@@ -61,7 +61,7 @@ export class PortForwarding {
   #forward(client: WebSocket, name: string): void {
     const number = Buffer.alloc(2);
     number.writeUInt16LE(Number(name.split(':')[1]));
-    // Has no channel, and means nothing.
+    // An empty message has no channel, and clients must ignore it.
     client.send(Buffer.alloc(0));
     send(client, DATA, number);
     send(client, ERROR, number);
@@ -81,7 +81,7 @@ export class PortForwarding {
   }
 }
 
-/** Sends it in several messages, some of which have several fragments. */
+/** Sends the bytes in several messages, some of which are fragmented. */
 function send(client: WebSocket, channel: number, bytes: Buffer): void {
   for (const [index, piece] of piecesOf(bytes).entries()) {
     const message = Buffer.concat([Buffer.of(channel), piece]);
@@ -101,7 +101,7 @@ function piecesOf(bytes: Buffer): Buffer[] {
   return pieces;
 }
 
-/** A connection whose other side gets what is written here piece by piece. */
+/** Wraps a socket so that each write reaches the peer in small chunks. */
 function inPieces(socket: Duplex): Duplex {
   const stream = new Duplex({
     allowHalfOpen: false,

@@ -1,5 +1,5 @@
-// @peculiar/x509 resolves its parts by tsyringe, which asks for the metadata half of Reflect. Three
-// functions of it are enough, so no polyfill package is needed. Import this file first.
+// @peculiar/x509 uses tsyringe for dependency injection, which needs the Reflect metadata API. Three functions of that
+// API are enough, so no polyfill package is needed. Import this file first.
 
 type Metadata = Map<unknown, unknown>;
 

@@ -17,25 +17,22 @@ import { renderKubeconfig } from './kubeconfig.ts';
 import { freePort } from '../process/ports.ts';
 
 export interface ClusterOptions {
-  /** Default: a free one. */
+  /** Default: a free port. */
   readonly port?: number;
   /** Added to the command line of kube-apiserver, such as `--feature-gates=...`. */
   readonly apiServerArguments?: readonly string[];
-  /** Where Pods can reach the API server; default: the loopback interface, where none can. */
+  /** A network in which Pods can reach the API server. Default: the loopback interface, which Pods cannot reach. */
   readonly network?: ClusterNetwork;
-  /**
-   * Whether each write waits for the disk, as in production; default: false, as the data is not meant to
-   * survive the machine.
-   */
+  /** Whether etcd syncs each write to disk, as in production. Default: false, because test data is disposable. */
   readonly isDurable?: boolean;
   /** The revision at which etcd starts; default: 1. */
   readonly initialResourceVersion?: bigint | undefined;
 }
 
 /**
- * Starts etcd and a kube-apiserver, both on this machine and of this process: they die with it.
+ * Starts etcd and a kube-apiserver as child processes, which exit when this process exits.
  *
- * @throws ClusterUnavailableError when the binaries are missing and cannot be built.
+ * @throws ClusterUnavailableError if the binaries are missing and cannot be built.
  */
 export async function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
   const { initialResourceVersion } = options;
@@ -62,17 +59,17 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
   });
   parts.use(cluster);
   await cluster.apiServers[0].start();
-  // It ends its parts itself.
+  // From here on, the cluster is responsible for the cleanup.
   parts.move();
   return cluster;
 }
 
-/** A cluster that this process has started, and may break. */
+/** A cluster that this process has started, so tests may inject faults into it. */
 export class Cluster extends ClusterAccess {
-  /** Everything the cluster has written, its logs included. */
+  /** Contains all files of the cluster, including its logs. */
   readonly directory: string;
   readonly etcd: Etcd;
-  /** The one at this cluster's URL first, then those that were added. */
+  /** The first server listens at this cluster's URL. The others come from `addApiServer`. */
   readonly apiServers: [ApiServer, ...ApiServer[]];
   readonly #options: ApiServerOptions;
 
@@ -89,10 +86,7 @@ export class Cluster extends ClusterAccess {
     this.apiServers = [new ApiServer(options)];
   }
 
-  /**
-   * Starts one more API server on the same etcd, on a port of its own, as a cluster has it whose
-   * control plane is on several machines.
-   */
+  /** Starts another API server on the same etcd and on a separate port, as in a highly available control plane. */
   async addApiServer(): Promise<ApiServer> {
     const port = await freePort();
     const { hostname } = new URL(this.url);
@@ -109,13 +103,13 @@ export class Cluster extends ClusterAccess {
     return server;
   }
 
-  /** Resolves when all API servers that run are ready: they are not while etcd is away. */
+  /** Resolves when all running API servers are ready. They are not ready while etcd is down. */
   async untilReady(): Promise<void> {
     const running = this.apiServers.filter((server) => server.running);
     await Promise.all(running.map((server) => server.waitUntilReady()));
   }
 
-  /** Ends everything and removes what it wrote. */
+  /** Stops all processes and removes the cluster's files. */
   async stop(): Promise<void> {
     this.close();
     await Promise.all([...this.apiServers, this.etcd].map((one) => one.end()));

@@ -8,8 +8,8 @@ import { startCluster } from './server.ts';
 export const sharedClusterVariable = 'LEASEHOLD_TEST_CLUSTER';
 
 /**
- * Whether the cluster is the embedded API server, on which everybody is the admin: what is about
- * permissions, client certificates or the server's metrics is tested on the real one only.
+ * Whether the cluster is the embedded API server, on which every user is an admin. Permissions, client certificates and
+ * server metrics are only tested on the real API server.
  */
 export const isEmbedded = process.env.LEASEHOLD_TEST_SERVER === 'embedded';
 
