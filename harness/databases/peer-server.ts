@@ -6,7 +6,7 @@ import { SupervisedProcess } from '../process/process.ts';
 
 const startTimeoutMilliseconds = 60_000;
 
-/** A server of somebody else, for one bench, with its files in a directory that goes with it. */
+/** A third-party server that runs for one benchmark. Its data directory is removed when it is disposed of. */
 export class PeerServer implements AsyncDisposable {
   readonly port: number;
   readonly #directory: string;
@@ -48,7 +48,7 @@ export class PeerServer implements AsyncDisposable {
     await this.#process.end('SIGKILL');
   }
 
-  /** Starts it again after {@link kill}, with the files that it has. */
+  /** Restarts the server after {@link kill}, with its existing data. */
   async restart(): Promise<void> {
     this.#process = await this.#begin();
   }
@@ -59,7 +59,7 @@ export class PeerServer implements AsyncDisposable {
   }
 }
 
-/** @param user - to whom it belongs, if this process may give it away */
+/** @param user - becomes the owner of the directory, if this process runs as root */
 export async function peerDirectory(user?: string): Promise<string> {
   const directory = await mkdtemp(join(tmpdir(), 'leasehold-peer-'));
   if (user !== undefined && process.getuid?.() === 0) {

@@ -8,9 +8,9 @@ import { POSTGRES_VERSIONS, checkPeers } from './programs.ts';
 const USER = 'postgres';
 
 /**
- * PostgreSQL with its default settings, on a loopback port; whoever connects is believed.
+ * Starts PostgreSQL with default settings on a loopback port, without authentication.
  *
- * @param address - another one of this host that it listens on, for whom a network has in common with it
+ * @param address - an additional local address to listen on; clients in the same subnet may connect
  */
 export async function startPostgres(address?: string): Promise<PeerServer> {
   checkPeers('postgres');

@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 
-/** Where Debian has the programs that only a PostgreSQL server needs. */
+/** The directory in which Debian installs the PostgreSQL server programs. */
 export const POSTGRES_VERSIONS = '/usr/lib/postgresql';
 
-/** What stands beside leasehold in a benchmark: the Debian packages, and whether they are installed. */
+/** The systems that benchmarks compare with leasehold: their Debian packages, and a check that they are installed. */
 const PEERS = {
   redis: ['redis-server', () => isInPath('redis-server')],
   postgres: ['postgresql', () => existsSync(POSTGRES_VERSIONS)],
@@ -14,9 +14,9 @@ const PEERS = {
 export type Peer = keyof typeof PEERS;
 
 /**
- * Call it before anything else starts.
+ * Checks that the programs are installed. Call it before starting anything.
  *
- * @throws Error that says what to install
+ * @throws Error that names the packages to install
  */
 export function checkPeers(...peers: readonly Peer[]): void {
   const missing = [...new Set(peers)]

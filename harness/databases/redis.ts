@@ -3,9 +3,9 @@ import { PeerServer, peerDirectory } from './peer-server.ts';
 import { checkPeers } from './programs.ts';
 
 /**
- * One Redis without persistence, on a loopback port: the fastest that redlock can have.
+ * Starts a single Redis without persistence on a loopback port. This is the fastest setup for redlock.
  *
- * @param address - another one of this host that it listens on
+ * @param address - an additional local address to listen on
  */
 export async function startRedis(address?: string): Promise<PeerServer> {
   checkPeers('redis');
@@ -13,7 +13,7 @@ export async function startRedis(address?: string): Promise<PeerServer> {
   const port = await freePort();
   return PeerServer.start(port, directory, 'redis-server', [
     ...['--bind', '127.0.0.1', ...(address === undefined ? [] : [address])],
-    // Else it answers to loopback alone, whatever it listens on.
+    // In protected mode, Redis serves only loopback clients, whichever addresses it listens on.
     ...['--protected-mode', 'no'],
     ...['--port', String(port), '--dir', directory],
     ...['--save', '', '--appendonly', 'no'],

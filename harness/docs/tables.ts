@@ -16,7 +16,7 @@ export function rows(page: string, heading: string): string[][] {
   );
 }
 
-/** The names that the first column of a table has: of the first table from this text on. */
+/** Returns the names in the first column of the first table that follows `text`. */
 export function fieldsFrom(page: string, text: string): string[] {
   const whole = readPage(page);
   const start = whole.indexOf(text);

@@ -6,7 +6,7 @@ import { cacheRoot, pinnedVersion } from '../cluster/binaries.ts';
 import { buildOnce } from '../cluster/go-build.ts';
 import type { Manifest } from './manifests.ts';
 
-/** Of the project; paths of charts are relative to it. */
+/** The project's root directory. Chart paths are relative to it. */
 export const root = join(import.meta.dirname, '../..');
 const helmModule = import.meta.dirname;
 
@@ -25,17 +25,17 @@ export async function findHelm(): Promise<string> {
 }
 
 /**
- * Runs Helm in the project's directory and resolves with what it prints.
+ * Runs Helm in the project's directory and resolves with its stdout.
  *
- * @param input - what it reads as the file `-`
- * @throws Error with what it says on stderr, when it fails
+ * @param input - Helm's stdin, which it reads as the file `-`
+ * @throws Error with Helm's stderr if Helm fails
  */
 export async function runHelm(
   words: readonly string[],
   environment: Readonly<Record<string, string>> = {},
   input = '',
 ): Promise<string> {
-  // Nothing of the user's own Helm or cluster.
+  // Ignore the user's own cluster and Helm namespace.
   const { KUBECONFIG: _, ...env } = process.env;
   const running = promisify(execFile)(await findHelm(), words, {
     cwd: root,
@@ -46,12 +46,12 @@ export async function runHelm(
   return (await running).stdout;
 }
 
-/** What the chart renders as release `leasehold` in namespace `leasehold`, with these options of Helm. */
+/** Renders the chart as release `leasehold` in namespace `leasehold`, with these Helm options. */
 export function render(...options: readonly string[]): Promise<Manifest[]> {
   return renderFile('', ...options);
 }
 
-/** The same with the text of a file of values. */
+/** Like `render`, with the content of a values file. */
 export async function renderFile(
   values: string,
   ...options: readonly string[]
@@ -59,7 +59,7 @@ export async function renderFile(
   return template('leasehold', chart, ['-n', 'leasehold', '-f', '-', ...options], values);
 }
 
-/** What a chart renders as a release of this name, with these options of Helm. */
+/** Renders any chart under this release name, with these Helm options. */
 export async function template(
   release: string,
   path: string,

@@ -1,12 +1,12 @@
 import type { PolicyRule } from '../cluster/objects.ts';
 
-/** Options of Helm: everything on, and everything set that has a place in a manifest. */
+/** Helm options that enable every feature and set every value that appears in a manifest. */
 export const EVERYTHING = ['-f', 'test/cluster/chart/everything.yaml'];
 
-/** Options of Helm: what the chart passes on, or leaves to others. */
+/** Helm options that set the values which the chart passes through unchanged or leaves to the user. */
 export const FREE = ['-f', 'test/cluster/chart/free.yaml'];
 
-/** Options of Helm: lock servers, by the defaults and with everything set. */
+/** Helm options for lock servers, both with default values and with every value set. */
 export const LOCK_SERVERS = ['-f', 'test/cluster/chart/lock-servers.yaml'];
 
 /** Any object of the Kubernetes API. */
@@ -19,14 +19,14 @@ export interface Manifest {
     readonly labels?: Readonly<Record<string, string>>;
     readonly annotations?: Readonly<Record<string, string>>;
   };
-  /** Of a role. */
+  /** Only in a Role or ClusterRole. */
   readonly rules?: readonly PolicyRule[];
-  /** Of a ConfigMap. */
+  /** Only in a ConfigMap. */
   readonly data?: Readonly<Record<string, string>>;
   readonly [field: string]: unknown;
 }
 
-/** The one of this kind and name. */
+/** Returns the only manifest with this kind and name. */
 export function find(manifests: readonly Manifest[], kind: string, name: string): Manifest {
   const [found, ...others] = manifests.filter(
     (manifest) => manifest.kind === kind && manifest.metadata.name === name,
@@ -35,7 +35,7 @@ export function find(manifests: readonly Manifest[], kind: string, name: string)
   return found;
 }
 
-/** In one order, whatever wrote them. */
+/** Sorts by kind, namespace and name, so that the output of different tools can be compared. */
 export function byName(manifests: readonly Manifest[]): Manifest[] {
   const key = ({ kind, metadata }: Manifest): string =>
     `${kind} ${metadata.namespace ?? ''} ${metadata.name}`;

@@ -6,15 +6,15 @@ import { findProgram } from '../node/packages.ts';
 interface ImageBuild {
   readonly tag: string;
   readonly directory: string;
-  /** Within the directory; default: `Dockerfile`. */
+  /** Relative to `directory`. Default: `Dockerfile`. */
   readonly file?: string;
   readonly arguments?: Readonly<Record<string, string>>;
 }
 
-/** What builds images on this machine. */
+/** A tool that builds container images on this machine. */
 export interface Builder {
   readonly name: 'docker' | 'buildah' | 'podman';
-  /** What it says goes to standard error. */
+  /** The tool's output goes to stderr. */
   build(build: ImageBuild): Promise<void>;
   /** Writes the image as `docker save` does. */
   save(tag: string, archive: string): Promise<void>;
@@ -22,19 +22,19 @@ export interface Builder {
 
 export const dockerBuilder: Builder = builder('docker', [], ['docker', 'save', '--output']);
 
-/** @throws ClusterUnavailableError when there is none */
+/** @throws ClusterUnavailableError if no builder is installed */
 export async function findBuilder(): Promise<Builder> {
   if (await hasDocker()) return dockerBuilder;
   return findDaemonlessBuilder();
 }
 
 /**
- * Finds what builds images without Docker, also where Docker answers and cannot run containers.
+ * Finds a builder other than Docker. This is also needed where the Docker daemon responds but cannot run containers.
  *
- * @throws ClusterUnavailableError when there is none
+ * @throws ClusterUnavailableError if no such builder is installed
  */
 export async function findDaemonlessBuilder(): Promise<Builder> {
-  // Neither needs a namespace of its own for what root builds, nor another network than ours.
+  // When building as root, buildah and podman work in a chroot on the host network and need no namespaces.
   const isolation = ['--isolation', 'chroot', '--network', 'host', '--layers', '--pull=missing'];
   if (await findProgram('buildah')) return builder('buildah', isolation, undefined);
   if (await findProgram('podman')) {
@@ -45,7 +45,7 @@ export async function findDaemonlessBuilder(): Promise<Builder> {
   );
 }
 
-/** Whether a Docker daemon answers: its client alone is no use. */
+/** Whether a Docker daemon responds. The Docker client alone is not enough. */
 export async function hasDocker(): Promise<boolean> {
   if ((await findProgram('docker')) === undefined) return false;
   try {
@@ -82,7 +82,7 @@ function builder(
 const overlayType = 0x794c7630;
 
 async function run(command: string, words: readonly string[]): Promise<void> {
-  // The kernel refuses an overlay on an overlay, as the root of a container is.
+  // The kernel cannot mount overlayfs on overlayfs, and the root of a container is usually an overlayfs.
   const isOverlay = (await statfs('/')).type === overlayType;
   await runAloud(command, words, {
     env: { ...(isOverlay ? { STORAGE_DRIVER: 'vfs' } : {}), ...process.env },

@@ -11,10 +11,10 @@ export const localNodeImage = 'localhost/leasehold-base/node:24-trixie';
 const runtimeTag = 'localhost/leasehold-base/runtime:13';
 
 /**
- * Makes the images that the Dockerfile begins with, of Debian's packages and the Node of this machine.
- * What is made is no image to publish: nobody has signed it.
+ * Builds substitutes for the Dockerfile's base images, from Debian packages and this machine's Node.js. Do not publish
+ * the resulting images: they are not signed.
  *
- * @returns the build arguments that name them
+ * @returns the build arguments that select these base images
  */
 export async function localBases(builder: Builder): Promise<Record<string, string>> {
   await using temporary = await mkdtempDisposable(join(tmpdir(), 'leasehold-base-'));
@@ -36,7 +36,7 @@ export async function localBases(builder: Builder): Promise<Record<string, strin
   return { NODE_IMAGE: localNodeImage, BASE_IMAGE: runtimeTag };
 }
 
-/** A small Debian as an archive, made once. */
+/** Returns the path of a tar archive with a minimal Debian system, which is built once. */
 async function debian(): Promise<string> {
   const archive = join(cacheRoot(), 'debian-trixie.tar');
   if (await exists(archive)) return archive;

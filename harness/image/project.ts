@@ -7,7 +7,7 @@ import { localBases, localNodeImage } from './local-bases.ts';
 
 const projectDirectory = join(import.meta.dirname, '../..');
 
-/** Where the registries of the images that the Dockerfiles name cannot be reached, like ones are made here. */
+/** Set if the registries of the base images are unreachable. Equivalent base images are then built locally. */
 const isWithoutRegistries = process.env.LEASEHOLD_LOCAL_BASES === '1';
 
 /** Builds the image of this project from its Dockerfile. */

@@ -7,13 +7,13 @@ import {
 } from '../cluster/binaries.ts';
 import { buildOnce } from '../cluster/go-build.ts';
 
-/** What runs a node, beyond the API server and etcd: paths of programs. */
+/** The paths of the programs that a node needs in addition to the API server and etcd. */
 export interface NodeBinaries {
   readonly controllerManager: string;
   readonly scheduler: string;
   readonly kubelet: string;
   readonly proxy: string;
-  /** Its shim lies beside it. */
+  /** The runc shim is in the same directory. */
   readonly containerd: string;
   readonly ctr: string;
   readonly kubectl: string;
@@ -25,10 +25,10 @@ const containerdModule = join(import.meta.dirname, 'containerd');
 const containerdPackage = 'github.com/containerd/containerd/v2';
 
 /**
- * Finds the programs of a node in the cache, else builds them with Go into the cache: one after the
- * other, as each build alone keeps every core busy.
+ * Finds the programs of a node in the cache, or else builds them with Go. The builds run sequentially, because a single
+ * build already uses every core.
  *
- * @throws ClusterUnavailableError when there is no way to get them.
+ * @throws ClusterUnavailableError if the programs can be neither found nor built.
  */
 export async function findNodeBinaries(): Promise<NodeBinaries> {
   return {

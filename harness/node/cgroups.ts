@@ -4,16 +4,16 @@ import { ClusterUnavailableError } from '../cluster/errors.ts';
 
 const cgroupRoot = '/sys/fs/cgroup';
 const prefix = 'leasehold-node-';
-/** What the kubelet counts and limits, as version 2 names it. */
+/** The cgroup v2 controllers that the kubelet needs for accounting and limits. */
 const controllers = ['cpuset', 'cpu', 'memory', 'pids'];
-/** What version 1 leaves empty, and wants to be filled in before a process may enter. */
+/** In cgroup v1 these files start empty, and must be filled in before a process can join the cgroup. */
 const inherited = ['cpuset.cpus', 'cpuset.mems'];
 
-/** The cgroup below which all of a node's containers are, in each hierarchy of this machine. */
+/** The parent cgroup of all containers of a node, created in each cgroup hierarchy of this machine. */
 export class Cgroups {
-  /** As the kubelet wants it. */
+  /** The value for the kubelet's `cgroupRoot`. */
   readonly path: string;
-  /** Version 1. */
+  /** Whether the machine uses cgroup v1. */
   readonly #isOld: boolean;
   readonly #parents: readonly string[];
 
@@ -23,7 +23,7 @@ export class Cgroups {
     this.#parents = parents;
   }
 
-  /** @throws ClusterUnavailableError when this process may not make cgroups */
+  /** @throws ClusterUnavailableError if this process may not create cgroups */
   static async create(): Promise<Cgroups> {
     const name = `${prefix}${String(process.pid)}`;
     const isOld = !(await readdir(cgroupRoot)).includes('cgroup.controllers');
@@ -39,7 +39,7 @@ export class Cgroups {
     return cgroups;
   }
 
-  /** Its processes have to have ended. */
+  /** All processes in the cgroups must have exited. */
   async remove(): Promise<void> {
     for (const parent of this.#parents) await removeTree(join(parent, this.path));
   }
@@ -61,11 +61,11 @@ export class Cgroups {
 
 async function hierarchies(): Promise<string[]> {
   const entries = await readdir(cgroupRoot, { withFileTypes: true });
-  // A link is another name of one that is there.
+  // Skip symlinks, which are aliases of other hierarchies.
   return entries.filter((entry) => entry.isDirectory()).map(({ name }) => join(cgroupRoot, name));
 }
 
-/** What a run has left behind that was killed. */
+/** Removes the cgroups that a killed run has left behind. */
 async function removeAbandoned(parents: readonly string[]): Promise<void> {
   for (const parent of parents) {
     for (const name of await readdir(parent)) {
@@ -92,7 +92,7 @@ async function removeTree(directory: string): Promise<void> {
   await removeEmptied(directory);
 }
 
-/** The kernel empties a cgroup a moment after the last process has ended. */
+/** Retries, because a cgroup stays busy for a moment after its last process has exited. */
 async function removeEmptied(directory: string): Promise<void> {
   for (let attempt = 1; ; attempt += 1) {
     try {

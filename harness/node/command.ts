@@ -6,9 +6,9 @@ import { ClusterProcessError } from '../cluster/errors.ts';
 const run = promisify(execFile);
 
 /**
- * Runs a program to its end and returns what it has printed.
+ * Runs a program to completion and returns its stdout.
  *
- * @throws ClusterProcessError with the end of its errors
+ * @throws ClusterProcessError with the end of its stderr
  */
 export async function runCommand(command: string, ...words: readonly string[]): Promise<string> {
   try {
@@ -24,9 +24,9 @@ export async function runCommand(command: string, ...words: readonly string[]): 
 }
 
 /**
- * Runs a program that takes its time: what it prints goes to standard error.
+ * Runs a slow program and forwards its output to stderr.
  *
- * @throws ClusterProcessError when it fails
+ * @throws ClusterProcessError if the program fails
  */
 export async function runAloud(
   command: string,

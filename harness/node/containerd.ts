@@ -17,7 +17,7 @@ export interface ContainerdOptions {
   readonly directory: string;
 }
 
-/** The container runtime of a node, and the network that its Pods get. */
+/** The container runtime of a node, and the CNI network of its Pods. */
 export class Containerd {
   readonly socket: string;
   readonly #ctr: string;
@@ -69,7 +69,7 @@ async function configurationOf(
   { host, directory }: ContainerdOptions,
   socket: string,
 ): Promise<string> {
-  // The kernel refuses an overlay on an overlay.
+  // The kernel cannot mount overlayfs on overlayfs.
   const isOverlay = (await statfs(directory)).type === overlayType;
   const quoted = (...path: readonly string[]): string => `'${join(directory, ...path)}'`;
   return `version = 3

@@ -9,7 +9,7 @@ import type { Machine } from './machine.ts';
 
 const podNetwork = '10.244.0.0/24';
 
-/** What a cluster has beside the API server, in the network of the node. */
+/** Runs the controller manager, the scheduler and kube-proxy in the node's network namespace. */
 export class ControlPlane {
   readonly #cluster: Cluster;
   readonly #machine: Machine;
@@ -54,7 +54,7 @@ export class ControlPlane {
     await this.#startAs('system:kube-scheduler', this.#binaries.scheduler);
   }
 
-  /** What makes the addresses of Services lead to Pods. */
+  /** Starts kube-proxy, which routes Service addresses to Pods. */
   async startProxy(nodeName: string): Promise<void> {
     const kubeconfig = await this.writeKubeconfig('system:kube-proxy');
     const configuration = {
@@ -64,7 +64,7 @@ export class ControlPlane {
       clusterCIDR: podNetwork,
       hostnameOverride: nodeName,
       clientConnection: { kubeconfig },
-      // The limits are those of the whole machine: leave them.
+      // The conntrack limits apply to the whole host, so do not change them.
       conntrack: { maxPerCore: 0, min: 0, tcpEstablishedTimeout: '0s', tcpCloseWaitTimeout: '0s' },
     };
     await writeFile(this.#path('proxy.yaml'), JSON.stringify(configuration));
@@ -75,7 +75,7 @@ export class ControlPlane {
     await Promise.all(this.#processes.map((process) => process.end()));
   }
 
-  /** What there is one of, and has no leader. */
+  /** Starts a control plane component as a single instance, without leader election. */
   async #startAs(user: string, binary: string, words: readonly string[] = []): Promise<void> {
     const kubeconfig = await this.writeKubeconfig(user);
     const flags = ['kubeconfig', 'authentication-kubeconfig', 'authorization-kubeconfig'];

@@ -4,12 +4,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { runCommand } from './command.ts';
 
-/** What every Pod begins with; the node gets it before its first Pod. */
+/** The sandbox image of every Pod. It is imported before the first Pod starts. */
 export const PAUSE_IMAGE = 'leasehold.test/pause:1';
 
 /**
- * Writes the image of one static program as an archive that containerd imports: simple enough for a
- * node to need no builder.
+ * Writes an image with one static program as an archive that containerd can import. The format is simple enough that a
+ * node needs no image builder.
  */
 export async function writePauseImage(program: string, archive: string): Promise<void> {
   await using temporary = await mkdtempDisposable(join(tmpdir(), 'leasehold-pause-'));

@@ -16,7 +16,7 @@ export interface KubeletOptions {
   readonly directory: string;
 }
 
-/** Starts the kubelet. The node is there, and ready, some seconds later. */
+/** Starts the kubelet. The node registers and becomes ready a few seconds later. */
 export async function startKubelet(options: KubeletOptions): Promise<MachineProcess> {
   const { machine, binary, controlPlane, nodeName } = options;
   const directory = join(options.directory, 'kubelet');
@@ -33,7 +33,7 @@ export async function startKubelet(options: KubeletOptions): Promise<MachineProc
     writeFile(path('serving.crt'), certificate),
     writeFile(path('serving.key'), key, { mode: 0o600 }),
     writeFile(path('authority.crt'), controlPlane.authority.certificate),
-    // Pods resolve no names: nothing that is tested needs it.
+    // Pods have no working DNS, because no test needs it.
     writeFile(path('resolv.conf'), 'nameserver 127.0.0.1\n'),
     // JSON is YAML.
     writeFile(path('kubelet.yaml'), JSON.stringify(configurationOf(options, path))),
@@ -76,7 +76,7 @@ function configurationOf(
     resolvConf: path('resolv.conf'),
     podLogsDir: path('logs'),
     volumePluginDir: path('plugins'),
-    // The disk is the host's: how full it is must not evict anybody.
+    // The disk belongs to the host, so its usage must not cause evictions.
     imageGCHighThresholdPercent: 100,
     imageGCLowThresholdPercent: 99,
     evictionHard: {

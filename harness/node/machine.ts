@@ -5,8 +5,8 @@ import { SupervisedProcess } from '../process/process.ts';
 import { connectTo } from './network.ts';
 
 /**
- * What the kubelet wants of the kernel, for the whole machine. It gets files with what it wants in the
- * place of the settings, and leaves the settings alone.
+ * The host-wide sysctl values that the kubelet requires. Files with these values are bind-mounted over /proc/sys, so
+ * the kubelet does not change the host's real settings.
  */
 const kernelSettings: Readonly<Record<string, string>> = {
   'vm/overcommit_memory': '1',
@@ -17,9 +17,8 @@ const kernelSettings: Readonly<Record<string, string>> = {
   'kernel/keys/root_maxbytes': '25000000',
 };
 
-// Process 1 of the namespaces. What a node writes outside of its directory goes to memory that nobody
-// else sees. It ignores SIGCHLD, and so do the programs that it becomes: then the kernel reaps what
-// containers leave behind.
+// PID 1 of the namespaces. It mounts private tmpfs file systems where a node writes outside of its own directory. It
+// ignores SIGCHLD, which `exec` preserves, so the kernel reaps the orphans that containers leave behind.
 const initScript = `
 set -e
 hostname "$1"
@@ -40,11 +39,11 @@ export interface EnterOptions {
 }
 
 /**
- * The namespaces of processes, mounts, network and host name that are a node's machine. When its
- * process 1 ends, the kernel ends every process in it, and with these go mounts and network devices.
+ * The PID, mount, network and UTS namespaces that act as a node's machine. When PID 1 exits, the kernel kills all
+ * processes in the namespace, which also removes the mounts and network devices.
  */
 export class Machine {
-  /** Of the machine, as this host and its own processes reach it. */
+  /** The machine's IP address, reachable from the host and from the machine's own processes. */
   readonly address: string;
   readonly #unshare: SupervisedProcess;
   readonly #inside: SupervisedProcess[] = [];
@@ -56,7 +55,7 @@ export class Machine {
     this.address = address;
   }
 
-  /** @param directory - of the node; goes when this process dies */
+  /** @param directory - the node's directory, which is removed if this process dies */
   static async start(name: string, directory: string): Promise<Machine> {
     const settings = join(directory, 'kernel-settings');
     for (const [setting, value] of Object.entries(kernelSettings)) {
@@ -85,7 +84,7 @@ export class Machine {
     }
   }
 
-  /** The command that starts a program in the machine's network, and nothing else of it. */
+  /** The command prefix that runs a program in the machine's network namespace, but in none of its other namespaces. */
   get networkPrefix(): readonly string[] {
     return ['nsenter', `--net=/proc/${String(this.#init)}/ns/net`, '--'];
   }
@@ -115,10 +114,10 @@ export class Machine {
     return new MachineProcess(nsenter);
   }
 
-  /** Ends it, with everything that runs in it. */
+  /** Stops the machine and all processes in it. */
   async end(): Promise<void> {
     await this.#unshare.end();
-    // Frozen and woken with its child, nsenter may have frozen itself anew, and would stay for ever.
+    // If its child was stopped and continued, nsenter may have stopped itself again and would never exit.
     await Promise.all(this.#inside.map((nsenter) => nsenter.end()));
   }
 
@@ -127,7 +126,7 @@ export class Machine {
   }
 }
 
-/** A process of the machine, below the `nsenter` that has started it. */
+/** A process inside the machine, which is a child of the `nsenter` that started it. */
 export class MachineProcess {
   readonly #nsenter: SupervisedProcess;
 
@@ -140,8 +139,8 @@ export class MachineProcess {
   }
 
   /**
-   * What has to be signalled to freeze it or to let it go on: also `nsenter`, which does what its child
-   * does.
+   * The PIDs to signal in order to stop or continue the process. They include `nsenter`, which stops itself when its
+   * child stops.
    */
   async processIds(): Promise<number[]> {
     return [await childWithin(this.#nsenter.pid), this.#nsenter.pid];
@@ -150,7 +149,7 @@ export class MachineProcess {
 
 const startTimeoutMilliseconds = 10_000;
 
-/** The child in the machine; the other one is the watchdog of `SupervisedProcess`. */
+/** Finds the child that runs inside the machine. The other child is the watchdog of `SupervisedProcess`. */
 async function childWithin(pid: number): Promise<number> {
   const children = await readFile(`/proc/${String(pid)}/task/${String(pid)}/children`, 'utf8');
   const ownNamespace = await readlink('/proc/self/ns/pid');

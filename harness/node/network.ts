@@ -3,9 +3,9 @@ import { networkInterfaces } from 'node:os';
 import { runCommand } from './command.ts';
 
 /**
- * Joins the network of a process and ours by a pair of devices, which goes with the process's network.
+ * Connects the network namespace of a process to ours with a veth pair, which is removed with that namespace.
  *
- * @returns the address of the process's end
+ * @returns the IP address on the process's side
  */
 export async function connectTo(pid: number): Promise<string> {
   const [ours, theirs] = freeAddresses();
@@ -19,15 +19,15 @@ export async function connectTo(pid: number): Promise<string> {
   await there('ip link set lo up');
   await there(`ip address add ${theirs}/30 dev eth0`);
   await there('ip link set eth0 up');
-  // Without a default route the kernel refuses what kube-proxy would redirect.
+  // Without a default route, the kernel rejects packets to Service addresses before kube-proxy can redirect them.
   await there(`ip route add default via ${ours}`);
   await there('sysctl --quiet --write net.ipv4.ip_forward=1');
   return theirs;
 }
 
 /**
- * Two neighbours that no device of this host has, so that several nodes can run at once; of the range
- * that is set aside for tests of networks (RFC 2544).
+ * Picks two adjacent addresses that this host does not use, so that several nodes can run at once. They are from the
+ * range reserved for network benchmarks (RFC 2544).
  */
 function freeAddresses(): readonly [string, string] {
   const used = Object.values(networkInterfaces()).flatMap((all) => all ?? []);

@@ -20,26 +20,26 @@ interface NodeStatus {
   };
 }
 
-/** A cluster of one node that runs Pods, on this machine and of this process: it dies with it. */
+/** A local single-node cluster that runs real Pods. It stops when this process exits. */
 export interface NodeCluster {
   readonly cluster: Cluster;
-  /** Everything that the node has written, its logs included. */
+  /** Contains all files of the node, including its logs. */
   readonly directory: string;
-  /** The kubelet: frozen, containers run on, and nobody tells what becomes of them. */
+  /** While the kubelet is frozen, containers keep running but their status is not reported. */
   readonly kubelet: MachineProcess;
-  /** Where the logs of containers are, also those of Pods that have been deleted. */
+  /** The directory of the container logs, including those of deleted Pods. */
   readonly podLogs: string;
   /** @param archive - as `docker save` writes it */
   importImage(archive: string): Promise<void>;
-  /** Ends everything and removes what it wrote. */
+  /** Stops all processes and removes the node's files. */
   stop(): Promise<void>;
 }
 
 /**
- * Starts a cluster of one node, which is ready when this resolves.
+ * Starts a single-node cluster, and resolves when the node is ready.
  *
- * @param options - the port of the API server; a free one if omitted
- * @throws ClusterUnavailableError when something is missing that it needs
+ * @param options - the port of the API server; a free port if omitted
+ * @throws ClusterUnavailableError if a prerequisite is missing
  */
 export async function startNode(options: { readonly port?: number } = {}): Promise<NodeCluster> {
   const host = await findHostPrograms();

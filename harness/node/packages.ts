@@ -19,17 +19,17 @@ const packageOfProgram: Readonly<Record<string, string>> = {
   unshare: 'util-linux',
 };
 
-/** What a node uses that this project does not build. */
+/** The programs that a node needs from the host, because this project does not build them. */
 export interface HostPrograms {
   readonly runc: string;
-  /** With the plugins `bridge`, `host-local` and `portmap`. */
+  /** The directory with the CNI plugins `bridge`, `host-local` and `portmap`. */
   readonly networkPlugins: string;
 }
 
 /**
- * Finds what the machine has to have.
+ * Checks the prerequisites of a node, and finds the host's programs.
  *
- * @throws ClusterUnavailableError that says in one line what is missing
+ * @throws ClusterUnavailableError that names the missing prerequisite in one line
  */
 export async function findHostPrograms(): Promise<HostPrograms> {
   if (process.platform !== 'linux') throw new ClusterUnavailableError('a node needs Linux');
@@ -56,7 +56,7 @@ export function missingPackages(names: readonly string[]): ClusterUnavailableErr
   );
 }
 
-/** The path of a program, looked for where root's are, too. */
+/** Finds a program in the PATH, /usr/sbin or /sbin. */
 export async function findProgram(name: string): Promise<string | undefined> {
   const directories = (process.env.PATH ?? '').split(delimiter).filter((path) => path !== '');
   const directory = await firstWith([...directories, '/usr/sbin', '/sbin'], name);
@@ -73,7 +73,7 @@ async function firstWith(
   return undefined;
 }
 
-/** Root in an ordinary container is not root enough. */
+/** Root in an unprivileged container lacks the permissions that a node needs. */
 async function checkMayMount(): Promise<void> {
   try {
     await access('/sys/fs/cgroup', constants.W_OK);

@@ -1,23 +1,23 @@
 /**
- * The example application: what it does is told by its argument, and what it sees by lines of JSON.
+ * The test application. Its argument selects a mode, and it logs what it observes as JSON lines.
  *
- *   lead   stands for election, and leads until it is told to stop
- *   hold   takes the lock that is named in the environment, and keeps it until it is lost
- *   turns  takes a lock ten times, and leads between
- *   serve  stands for an election whose leader a Service reaches, and serves on for a while when told to end
- *   load   asks the URL in the environment a hundred times a second until it is told to end
- *   share  takes a lock and runs a job that programs in other languages want too, until it is told to end
- *   orders takes hundreds of locks a second from the lock server of that name, and keeps one, until it is told to end
+ * - lead: campaigns in an election, and leads until it is stopped
+ * - hold: acquires the lock named in the environment, and holds it until it is lost
+ * - turns: acquires a lock ten times, then behaves like `lead`
+ * - serve: campaigns in an election whose leader is behind a Service, and keeps serving for a while after SIGTERM
+ * - load: sends 100 requests per second to the URL in the environment, until SIGTERM
+ * - share: competes for a lock and a job with programs in other languages, until SIGTERM
+ * - orders: acquires hundreds of locks per second from the lock server `orders`, and holds one lock until SIGTERM
  */
 import { createServer } from 'node:http';
 import { hostname } from 'node:os';
 import { connect } from 'leasehold';
 
 const INTERVAL_MS = 10;
-/** Callers of a Pod that lock at the same time, and how long each one rests between two locks. */
+/** The number of concurrent callers in a Pod, and how long each one sleeps between two locks. */
 const CALLERS = 10;
 const REST_MS = 20;
-/** What a lock server does so often is told in sums. */
+/** Lock server events that are too frequent to log individually. Only their totals are logged. */
 const FREQUENT = new Set(['acquired', 'released', 'waiting']);
 
 function tell(event: string, more: object = {}): void {
@@ -42,13 +42,13 @@ const leasehold = await connect({
     if (!('server' in more && FREQUENT.has(type))) tell(type, more);
   },
 });
-// Ready, for the kubelet: a rolling update must not end the old ones before the new ones can lead.
-// In a Pod this is its name.
+// Listen only after connecting: the port is the readiness probe, and a rolling update must not stop old Pods before new
+// ones can lead. The response is the host name, which in a Pod is the Pod's name.
 createServer((_, response) => response.end(hostname())).listen(8080);
 tell('connected');
 
 async function lead(election = 'leader'): Promise<void> {
-  // An operator that labels leaders has a rolling update replace this one last.
+  // If the operator labels leaders, a rolling update replaces the leader's Pod last.
   await leasehold.election(election, { leaderLabel: true }).run(async ({ signal, fence }) => {
     tell('leads', { fence });
     await aborted(signal);
@@ -57,7 +57,7 @@ async function lead(election = 'leader'): Promise<void> {
 }
 
 async function serve(): Promise<void> {
-  // The endpoints move to the next leader meanwhile, on a slow machine too.
+  // Keep serving until the endpoints have moved to the next leader, even on a slow machine.
   process.once('SIGTERM', () => setTimeout(() => process.exit(0), 20_000));
   await lead('web');
 }
@@ -85,7 +85,7 @@ async function load(): Promise<void> {
     counts.requests += 1;
     if (await ask()) return;
     counts.failed += 1;
-    // What a client is taken to do that tries again: once, after a quarter of a second.
+    // Model a client that retries once, after 250 ms.
     await new Promise((resolve) => setTimeout(resolve, 250));
     if (!(await ask())) counts.failedTwice += 1;
   };
@@ -98,7 +98,7 @@ async function load(): Promise<void> {
   const begunAt = performance.now();
   while (!ending.signal.aborted) {
     asking.push(askTwice());
-    // The pace, by the clock: whatever has become of the earlier ones, and however late this one is.
+    // Keep a fixed request rate, regardless of pending responses and late timers.
     const wait = begunAt + asking.length * INTERVAL_MS - performance.now();
     await new Promise((resolve) => setTimeout(resolve, Math.max(0, wait)));
   }
@@ -106,7 +106,7 @@ async function load(): Promise<void> {
   await Promise.all(asking);
   clearInterval(telling);
   tell('loaded', { ...counts, perSecond });
-  // Time for this line to be read before the container goes.
+  // Give the test time to read this line before the container exits.
   setTimeout(() => process.exit(0), 5_000);
 }
 
@@ -114,7 +114,7 @@ async function hold(): Promise<void> {
   const held = await leasehold.lock(process.env.LOCK ?? 'work').acquire();
   const { fence } = held;
   tell('holds', { fence });
-  // The time is read first: what is valid afterwards was valid then.
+  // Read the time first: a hold that is valid afterwards was also valid at that time.
   const saying = setInterval(
     () => tell('still', { at: Date.now(), fence, valid: held.valid }),
     1_000,
@@ -175,12 +175,12 @@ function rest(): Promise<void> {
 async function orders(): Promise<void> {
   const server = leasehold.server('orders');
   const ending = new AbortController();
-  // The client closes itself.
+  // The client closes itself on SIGTERM.
   process.once('SIGTERM', () => ending.abort());
-  /** Of the lock that all Pods want: the token, the beginning and the end of each hold. */
+  /** The fencing token, start and end of each hold of the lock that all Pods compete for. */
   let holds: [bigint, number, number][] = [];
   let counts = { requests: 0, failed: 0, slowestMs: 0 };
-  /** When each free lock was asked for that has not been granted and given back yet. */
+  /** The request time of each uncontended lock that has not been released yet. */
   const waiting = new Map<string, number>();
   const lock = async (name: string, work?: (fence: bigint) => Promise<void>): Promise<void> => {
     const askedAt = performance.now();
@@ -206,7 +206,7 @@ async function orders(): Promise<void> {
     counts = { requests: 0, failed: 0, slowestMs: 0 };
     holds = [];
   };
-  // The first one connects. It stays held: if it is lost, the client tells so.
+  // The first acquisition opens the connection. This lock stays held, so the client emits an event if it is lost.
   await server.lock(`kept ${hostname()}`).acquire();
   tell('locks');
   const telling = setInterval(tellLocked, 1_000);
@@ -235,4 +235,4 @@ async function orders(): Promise<void> {
 const work = { lead, hold, turns, serve, load, share, orders }[process.argv[2] ?? ''];
 if (!work) throw new Error('say what to do: lead, hold, turns, serve, load, share or orders');
 await work();
-// The server goes on, whatever has become of the work: a container that ends would be started again.
+// The HTTP server keeps the process alive after the work ends, because the kubelet would restart the container.

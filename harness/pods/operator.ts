@@ -22,7 +22,7 @@ export async function helm(world: World, ...words: readonly string[]): Promise<s
   return stdout;
 }
 
-/** The chart's values for the image that is tested, and the namespace of the test alone. */
+/** The chart values that select the image under test and limit the operator to the test's namespace. */
 export function ownValues({ surroundings, namespace }: World): string[] {
   return [
     ...imageFlags(surroundings.image),
@@ -31,8 +31,8 @@ export function ownValues({ surroundings, namespace }: World): string[] {
 }
 
 /**
- * Installs the operator with two replicas in the namespace, for this namespace alone: nothing that is
- * not deleted with it. Resolves when both are ready and one leads.
+ * Installs the operator with two replicas, limited to the test's namespace and without cluster-scoped objects. Resolves
+ * when both replicas are ready and one is the leader.
  */
 export async function installOperator(world: World, ...more: readonly string[]): Promise<void> {
   const without = 'rbac.roles=false,operator.priorityClass.create=false,test=false';
@@ -41,7 +41,7 @@ export async function installOperator(world: World, ...more: readonly string[]):
   await leadingOperator(world);
 }
 
-/** The name of the Pod. */
+/** Returns the name of the operator Pod that is the leader. */
 export async function leadingOperator(world: World): Promise<string> {
   const identity = await eventually('a leading operator', async () => {
     const holder = (await world.lease('leasehold-operator'))?.spec?.holderIdentity ?? '';
@@ -52,7 +52,7 @@ export async function leadingOperator(world: World): Promise<string> {
   return leader;
 }
 
-/** Waits until operators have logged that they have revoked so many sessions; returns all such lines. */
+/** Waits until the operators have logged `count` revoked sessions, and returns all such log lines. */
 export async function revocations(world: World, count: number): Promise<Line[]> {
   return world.story.until(
     'a revocation',

@@ -19,11 +19,12 @@ export function serverPods(world: World): Promise<string[]> {
 }
 
 /**
- * Waits until the application has been granted each free lock that it asked for until a second after this call: whatever part
- * of the locks is not served, somebody asks for one of them by then. So call it when whoever served them is dead.
+ * Waits until the application has acquired every uncontended lock that it requested up to one second after this call.
+ * Within that second it requests a lock from every partition, including any that has no server. So call this function
+ * after the server has died.
  *
- * @param from - milliseconds since 1970: earlier waits do not count
- * @returns milliseconds of the longest wait
+ * @param from - Unix time in milliseconds; earlier waits are ignored
+ * @returns the longest wait, in milliseconds
  */
 export async function longestWait(world: World, from: number): Promise<number> {
   const { story } = world;

@@ -11,7 +11,7 @@ interface Deployment {
   };
 }
 
-/** Replaces all Pods of a Deployment, and waits until that has been done. */
+/** Replaces all Pods of a Deployment, and waits until the rollout is complete. */
 export async function rollOut(world: World, deployment: string, size = 3): Promise<void> {
   const path = `${world.path('/apis/apps/v1', 'deployments')}/${deployment}`;
   const annotations = { version: '2' };

@@ -2,13 +2,13 @@ import { type ApiClient, ApiRequestError } from '../cluster/client.ts';
 
 const longestWaitMilliseconds = 150_000;
 
-/** A line that a container has written: of the example application, with what it tells. */
+/** A log line of a container. Lines of the test application also have their JSON fields. */
 export interface Line {
   readonly pod: string;
   readonly text: string;
-  /** Milliseconds since 1970 on the node's clock; 0 in what others have written. */
+  /** Unix time in milliseconds on the node's clock. 0 in lines of other programs. */
   readonly at: number;
-  /** Empty in what others have written. */
+  /** Empty in lines of other programs. */
   readonly event: string;
   readonly pid: number;
   readonly ppid: number;
@@ -18,16 +18,16 @@ export interface Line {
   readonly session?: string;
   readonly lock?: string;
   readonly valid?: boolean;
-  /** The Pods that have answered within a second. */
+  /** The Pods that responded during the last second. */
   readonly by?: readonly string[];
   readonly requests?: number;
   readonly perSecond?: number;
   readonly failed?: number;
   readonly failedTwice?: number;
   readonly slowestMs?: number;
-  /** How long ago the oldest free lock was asked for that has not been granted and given back yet. */
+  /** Age of the oldest request for an uncontended lock that has not been released yet. */
   readonly waitingMs?: number;
-  /** Of one lock: the token, the beginning and the end of each hold. */
+  /** The fencing token, start and end of each hold of the shared lock. */
   readonly holds?: readonly (readonly [fence: string, from: number, until: number])[];
 }
 
@@ -41,7 +41,7 @@ interface Pod {
   };
 }
 
-/** What all containers of a namespace have written, from their starts on. */
+/** Collects the complete logs of all containers in a namespace. */
 export class Story {
   readonly lines: Line[] = [];
   readonly #client: ApiClient;
@@ -57,7 +57,7 @@ export class Story {
     this.#pods = `/api/v1/namespaces/${namespace}/pods`;
   }
 
-  /** Begins to listen; every later container is heard. */
+  /** Starts watching Pods, and follows the log of every container that starts afterwards. */
   async begin(): Promise<void> {
     const events = await this.#client.watch<Pod>(this.#pods, this.#ending.signal);
     void this.#followAll(events).catch((error: unknown) => {
@@ -69,12 +69,12 @@ export class Story {
     this.#ending.abort();
   }
 
-  /** Those of the example application, in the order of their times. */
+  /** Returns the test application's lines with this event, sorted by time. */
   told(event: string): Line[] {
     return this.lines.filter((line) => line.event === event).sort((a, b) => a.at - b.at);
   }
 
-  /** Waits until so many lines are as asked for, and returns them. */
+  /** Waits until at least `count` lines match, and returns them. */
   async until(what: string, fits: (line: Line) => boolean, count = 1): Promise<[Line, ...Line[]]> {
     let found: Line[] = [];
     await this.#untilTrue(what, () => {
@@ -84,19 +84,19 @@ export class Story {
     return found as [Line, ...Line[]];
   }
 
-  /** Waits for lines of the example application. */
+  /** Waits until the test application has logged this event `count` times. */
   async untilTold(event: string, count = 1): Promise<[Line, ...Line[]]> {
     return this.until(event, (line) => line.event === event, count);
   }
 
-  /** Waits until Pods have ended, and all that they have written is here. */
+  /** Waits until these Pods have terminated and their logs have been read completely. */
   async untilEnded(pods: readonly string[]): Promise<void> {
     await this.#untilTrue(`the last of ${pods.join(', ')}`, () =>
       pods.every((pod) => this.#ended.has(pod)),
     );
   }
 
-  /** All that was written, for people. */
+  /** Returns all lines as text, for error messages. */
   text(): string {
     return this.lines.map(({ pod, text }) => `${pod}: ${text}`).join('\n');
   }
@@ -133,7 +133,7 @@ export class Story {
   }
 
   #failed(error: unknown): void {
-    // A Pod may be gone before its log is asked for.
+    // A Pod may be deleted before its log is requested.
     const isGone = error instanceof ApiRequestError && error.status === 404;
     if (isGone || this.#ending.signal.aborted) return;
     this.#failure = error;

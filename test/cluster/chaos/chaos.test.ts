@@ -4,18 +4,18 @@ import type { Figures } from './figures.ts';
 import { renderPage } from './report.ts';
 
 /**
- * How many processes take part in each run. A busy machine shows little in one, and has calms only when fewer of them keep
- * it busy.
+ * The number of workers in each successive run. On a busy machine one run may cover too little, and calm periods only
+ * occur with fewer workers.
  */
 const CREWS = [6, 4, 3];
 
-/** How many faults the test has made. */
+/** Counts the faults that the test injected, without the stalls of the machine. */
 function faultsOf({ faults }: Figures): number {
   const made = Object.entries(faults).filter(([kind]) => !kind.startsWith('machine-'));
   return made.reduce((sum, [, times]) => sum + times, 0);
 }
 
-/** How often there was what the checker has to see, or it has judged nothing. */
+/** Counts the situations that a run must cover for the checker's result to be meaningful. */
 function countsOf(figures: Figures): Record<string, number> {
   const { handoffs, rests, calms, modes } = figures;
   return {
@@ -30,8 +30,10 @@ function countsOf(figures: Figures): Record<string, number> {
 }
 
 /**
- * @param seen - what has to be there, at least once
- * @param least - or at least as often
+ * Runs the chaos test until all situations are covered, and expects no violation.
+ *
+ * @param seen - counts the situations that must each occur at least once
+ * @param least - higher minimum counts for some situations
  */
 async function expectSound(
   options: Omit<ChaosOptions, 'seed' | 'workers'>,
@@ -42,7 +44,7 @@ async function expectSound(
   const unseen = (): string[] =>
     Object.keys(total).filter((name) => (total[name] ?? 0) < (least[name] ?? 1));
   for (const workers of CREWS) {
-    // A new one each time; a failure prints which one it was.
+    // Each run uses a new seed, which is printed on failure.
     const seed = Math.floor(Math.random() * 1e9);
     const { locks, ttl } = options;
     const command = `npm run chaos -- --locks ${locks} --workers ${String(workers)} --ttl ${String(ttl)} --seed ${String(seed)}`;
@@ -58,7 +60,7 @@ async function expectSound(
 }
 
 test(
-  'nobody holds what others hold alone, nor more permits than there are, whatever happens',
+  'locks on Leases keep mutual exclusion and permit limits under random faults',
   () =>
     expectSound({ locks: 'leases', milliseconds: 60_000, ttl: 5 }, countsOf, {
       handoffs: 300,
@@ -68,10 +70,10 @@ test(
 );
 
 test(
-  'lock servers grant a lock to one holder, and forget no waiter, whatever happens',
+  'lock servers keep mutual exclusion and serve every waiter under random faults',
   () =>
     expectSound(
-      // As short a ttl as a machine that is busy with this test can renew in time.
+      // The shortest TTL that the machine can still renew in time under the load of this test.
       { locks: 'servers', milliseconds: 35_000, ttl: 4 },
       (figures) => ({ handoffs: figures.handoffs, faults: faultsOf(figures) }),
       { handoffs: 300, faults: 20 },

@@ -24,7 +24,7 @@ export interface ChaosOptions {
   readonly milliseconds: number;
   readonly seed: number;
   readonly workers: number;
-  /** Of the lock servers, in seconds. */
+  /** The TTL of the lock servers, in seconds. */
   readonly ttl: number;
   /** Only faults whose kind begins with one of these. */
   readonly only?: readonly string[] | undefined;
@@ -36,42 +36,42 @@ export interface ChaosResult {
   readonly locks: ChaosOptions['locks'];
   readonly figures: Figures;
   readonly violations: readonly Violation[];
-  /** The first violations, with what happened around them. */
+  /** The first few violations, each with a timeline of the surrounding events. */
   readonly stories: readonly string[];
-  /** What happened around the longest time that a lock was granted to nobody. */
+  /** The timeline around the longest period in which a requested lock had no holder. */
   readonly longestGap: readonly string[];
   readonly workers: readonly WorkerTraits[];
-  /** Of the API servers. */
+  /** The ports of the API servers. */
   readonly ports: readonly number[];
-  /** Milliseconds: what every lock may take after the last fault. */
+  /** Maximum time from the last fault until each lock is granted again, in milliseconds. */
   readonly limit: number;
 }
 
-/** What is different between locks in Leases and those of lock servers. */
+/** The settings that differ between locks in Leases and locks on lock servers. */
 interface Setting {
-  /** Each API server, by its own address. */
+  /** A direct connection to each API server. */
   readonly servers: readonly ClusterAccess[];
   readonly lockServers?: LockServers;
-  /** Of the workers' sessions, in turns: seconds. */
+  /** The session TTLs in seconds, assigned to the workers round-robin. */
   readonly ttls: readonly number[];
-  /** After so long a silence others get the locks of a worker: milliseconds. */
+  /** Milliseconds after which the locks of an unresponsive worker are granted to others. */
   readonly silence: number;
   readonly plan: FaultPlan;
 }
 
 const SERVICE = 'chaos';
-/** The third of each six workers locks by a sidecar: also a small crew has one. */
+/** Every sixth worker uses a sidecar, starting with the third, so that even a small run has one. */
 const SERVED_EVERY = 6;
 const SERVED_FIRST = 2;
 const REPLICAS = 3;
-/** As `src/lock-server/server/serve.ts` has it. */
+/** The clients' TTL as a multiple of the servers' TTL. Must match `src/lock-server/server/serve.ts`. */
 const CLIENT_TTLS = 3;
 const STORIES = 5;
 const DAY_MS = 86_400_000;
-/** Two clocks differ by a tenth at most then; the protocol asks for less than a fifth. */
+/** With this drift, two clock rates differ by about 10 % at most. The protocol requires less than 20 %. */
 const MOST_DRIFT = 0.05;
 
-/** Runs workers under faults on a cluster of its own, and checks their histories. */
+/** Starts a cluster, runs workers on it while injecting faults, and checks their histories. */
 export async function runChaos(options: ChaosOptions): Promise<ChaosResult> {
   await using stack = new AsyncDisposableStack();
   const { locks, seed, keep } = options;
@@ -121,7 +121,7 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosResult> {
     options.only,
   );
   for (const worker of all) worker.start();
-  // A dozen programs that start keep a small machine busy for long.
+  // Wait for all workers first: starting a dozen processes keeps a small machine busy for a long time.
   await Promise.all(all.map((worker) => worker.started()));
   await scheduler.run(options.milliseconds);
   const endedAt = monotonic();
@@ -164,7 +164,7 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosResult> {
   };
 }
 
-/** With a second API server on the same etcd. */
+/** Sets up a run with locks in Leases, and adds a second API server on the same etcd. */
 async function inLeases(cluster: Cluster): Promise<Setting> {
   const { port } = await cluster.addApiServer();
   const url = `https://127.0.0.1:${String(port)}`;
@@ -189,7 +189,7 @@ async function onLockServers(
   return {
     servers: [cluster],
     lockServers: await LockServers.start(cluster, options),
-    // As the defaults have it: three times that of the servers.
+    // Three times the servers' TTL, as with the default settings.
     ttls: [3 * ttl],
     silence,
     plan: planOnLockServers(ttl * 1_000, silence),
@@ -197,8 +197,8 @@ async function onLockServers(
 }
 
 /**
- * Every other one runs under `leasehold run`; each has another clock. Of two API servers, one in three uses the first,
- * one the second, and one both.
+ * Configures a worker. Every second worker runs under `leasehold run`, and each has a different clock. With two API
+ * servers, a third of the workers use the first, a third use the second, and a third use both.
  */
 function traitsOf(
   index: number,

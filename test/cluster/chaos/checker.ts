@@ -9,7 +9,7 @@ import { Standstills } from './standstills.ts';
 import { Tally } from './tally.ts';
 import { Waits } from './waits.ts';
 
-/** Reads all that was recorded, in the order of time: finds what a run must never show, and measures the rest. */
+/** Reads all histories in time order, detects violations and collects statistics. */
 export class Checker {
   readonly evidence: Evidence;
   readonly tally = new Tally();
@@ -40,9 +40,9 @@ export class Checker {
 }
 
 /**
- * Judges the histories of all processes.
+ * Checks the histories of all processes.
  *
- * @param slots - the processes of each worker, which ran one after the other
+ * @param slots - for each worker, its processes in the order in which they ran
  */
 export async function judge(
   evidence: Omit<Evidence, 'processes'>,

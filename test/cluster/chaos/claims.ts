@@ -1,16 +1,16 @@
 import { workerOf, type Company, type Entry, type Line, type WorkerProcess } from './history.ts';
 
-/** From when until when one hold claimed the lock for itself, by its own clock. */
+/** The interval in which a process believed that it held a lock. */
 export interface Claim {
   readonly process: string;
   readonly call: number;
   readonly lock: string;
-  /** Beside whom; undefined when alone. */
+  /** How the hold is shared with others. Undefined for an exclusive hold. */
   readonly beside: Company | undefined;
   readonly fence: bigint;
-  /** When it had been found valid for the first time; of what was downgraded, when that was called. */
+  /** When the hold was first found valid. For a downgraded hold, when `downgrade` was called. */
   readonly from: number;
-  /** The call of release, the loss, or the last known end of validity, whichever was first. */
+  /** The earliest of: the call to `release`, the loss of the lock, and the last known end of validity. */
   readonly until: number;
   readonly end: 'open' | 'released' | 'lost' | 'unfinished';
 }
@@ -19,18 +19,18 @@ type Growing = { -readonly [Key in keyof Claim]: Claim[Key] };
 
 type Held = Extract<Line, { type: 'held' }>;
 
-/** What an entry has told of claims. */
+/** How a history entry changes the set of claims. */
 export interface ClaimChange {
   readonly began?: Claim;
   /**
-   * A downgrade was called: nobody writes from then on, if that turns out well. Then it begins, and else it
-   * ends without having been valid.
+   * The claim of a downgrade in progress. If the downgrade succeeds, the claim excludes writers from the time of the
+   * call. If it fails, the claim ends without ever having been valid.
    */
   readonly pending?: Claim;
   readonly ended: readonly Claim[];
 }
 
-/** Finds the claims in histories that are read in the order of time; keeps those that are open. */
+/** Extracts claims from history entries, which must arrive in time order. Keeps only the open claims. */
 export class Claims {
   readonly #processes = new Map<string, { from: WorkerProcess; open: Map<number, Growing> }>();
 
@@ -73,13 +73,13 @@ export class Claims {
     return { ended };
   }
 
-  /** The claims that are open when all has been read. */
+  /** Ends and returns the claims that are still open after the last entry. */
   finish(): Claim[] {
     return [...this.#processes.values()].flatMap(({ from, open }) => finishAll(from, open));
   }
 }
 
-/** @param pending - the downgrade that it comes of */
+/** @param pending - the pending claim, if this hold results from a downgrade */
 function begin(process: string, line: Held, pending: Growing | undefined): Growing {
   const { call, lock, beside, at, until } = line;
   const fence = BigInt(line.fence);
@@ -88,8 +88,8 @@ function begin(process: string, line: Held, pending: Growing | undefined): Growi
 }
 
 /**
- * The process is gone. Its claims reach to the end of their validity, as nobody can know that it is
- * dead until then; but for its supervisor, who knows at once.
+ * Ends the claims of a process that has exited. They last until their validity ends, because other processes cannot
+ * know earlier that the holder is dead. The exception is a supervised process, whose supervisor knows immediately.
  */
 function finishAll({ killed }: WorkerProcess, open: Map<number, Growing>): Claim[] {
   const claims = [...open.values()];
@@ -100,12 +100,12 @@ function finishAll({ killed }: WorkerProcess, open: Map<number, Growing>): Claim
   return claims;
 }
 
-/** Whether it was ever valid. */
+/** Whether the claim was ever valid. */
 export function isGood({ from, until }: Claim): boolean {
   return until > from;
 }
 
-/** For people. */
+/** Describes a claim for violation messages. */
 export function nameOf({ process, call, beside, fence, from, until, end }: Claim): string {
   const as = !beside
     ? ''

@@ -1,11 +1,11 @@
 import type { TLSSocket } from 'node:tls';
 
-/** Ports, and those to connect to in their place. */
+/** Pairs of a target port and the proxy port to connect to instead. */
 export type Routes = readonly (readonly [port: number, instead: number])[];
 
 /**
- * Leads the TLS connections of this process through proxies: lock servers tell their clients where they are, and know
- * nothing of what is in between.
+ * Redirects the TLS connections of this process through proxies. This is needed because lock servers advertise their
+ * real addresses to clients and do not know about the proxies.
  */
 export function divert(routes: Routes): void {
   const tls = process.getBuiltinModule('node:tls');

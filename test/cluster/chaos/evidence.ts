@@ -2,41 +2,41 @@ import type { Fault, WorkerProcess } from './history.ts';
 import type { Storm } from './faults.ts';
 import { dueAfter, isHarmful } from './stalls.ts';
 
-/** All that was recorded of a run, but for its histories. */
+/** Everything that was recorded about a run, except the histories. */
 export interface Evidence {
   readonly processes: readonly WorkerProcess[];
-  /** In the order of their beginning. */
+  /** Sorted by start time. */
   readonly faults: readonly Fault[];
   readonly storms: readonly Storm[];
-  /** When the workers were told to end: from then on they leave what they share. */
+  /** When the workers were asked to shut down. From then on, they stop competing. */
   readonly endedAt?: number;
-  /** How long the silence of a worker lasts at most before others get its locks, in milliseconds. */
+  /** Maximum time until the locks of an unresponsive worker are granted to others, in milliseconds. */
   readonly ttl: number;
 }
 
 export interface Violation {
   readonly rule: 'exclusion' | 'permits' | 'fence' | 'recovery' | 'error';
   readonly message: string;
-  /** What it concerns, to find the lines around it. */
+  /** The affected lock and time, used to find the surrounding history lines. */
   readonly lock?: string | undefined;
   readonly at?: number | undefined;
 }
 
-/** What every lock may take after the last fault. */
+/** Maximum time from the last fault until each lock is granted again, in milliseconds. */
 export function recoveryLimit(ttl: number): number {
   return 2 * ttl + 3_000;
 }
 
-/** A time in which the test did no harm, and in which the machine let everybody run. */
+/** A period without injected faults and without harmful stalls of the machine. */
 export interface Calm {
   readonly from: number;
-  /** By then everything has to be in order again. */
+  /** The deadline by which the system must have recovered. */
   readonly dueAt: number;
-  /** When the next trouble began. */
+  /** When the next fault or stall began. */
   readonly until: number;
 }
 
-/** One after the other. The last one has no end. */
+/** Returns the calm periods in time order. The last one has no end. */
 export function calmsOf({ storms, faults, ttl }: Evidence): Calm[] {
   const troubles = [...storms, ...faults.filter(isHarmful)].toSorted((a, b) => a.at - b.at);
   const calms: Calm[] = [];
@@ -50,7 +50,7 @@ export function calmsOf({ storms, faults, ttl }: Evidence): Calm[] {
   return calms;
 }
 
-/** Those that last long enough to judge what there is at their end, while all are still at work. */
+/** Returns the calm periods whose recovery deadline is before their end and before the workers shut down. */
 export function judgedCalms(evidence: Evidence): Calm[] {
   const { endedAt = Infinity } = evidence;
   return calmsOf(evidence).filter(({ dueAt, until }) => dueAt <= Math.min(until, endedAt));

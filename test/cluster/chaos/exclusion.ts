@@ -4,28 +4,29 @@ import { DefaultMap, Rule, type Change } from './rule.ts';
 import type { Wait } from './waits.ts';
 
 class OfLock {
-  /** Claims that are not over, or that have not been read to their end. */
+  /** Claims whose end has not been read yet. */
   readonly open = new Set<Claim>();
-  /** Claims that are over, as long as one that is not judged may have been beside them. */
+  /** Ended claims, kept while they may overlap a claim that is not checked yet. */
   ended: Claim[] = [];
-  /** Of those that are over: not all who were there at their beginning are. */
+  /** Ended claims that cannot be checked yet, because a claim that may overlap their start is still open. */
   unjudged: Claim[] = [];
-  /** The highest fences so far: of all claims, and of those that were alone. */
+  /** The claims with the highest fencing token so far: among all claims, and among exclusive claims. */
   highest?: Claim;
   highestAlone?: Claim;
-  /** Claims that were void in their first line, and the highest fence that theirs has to exceed. */
+  /** Claims that were already expired when first recorded, each with the claim whose token it must exceed. */
   readonly void = new Map<Claim, Claim | undefined>();
 }
 
 /**
- * Nobody is beside a claim that is alone, and at no moment are more permits claimed than there are. The fencing token of a
- * claim that is alone is higher than all before it, that of a reader higher than those of writers before it, and that of a
- * permit higher than those of all that were held before it was asked for. Who was granted first of two readers, or of two
- * permits that were asked for at the same time, nobody can tell from their histories: their tokens say nothing.
+ * Checks that no claim overlaps an exclusive claim, and that no more permits are claimed than the semaphore has.
+ *
+ * Also checks that fencing tokens increase. An exclusive claim must exceed all earlier claims, a reader all earlier
+ * writers, and a permit all claims that were held before it was requested. The histories do not show the grant order of
+ * two readers, or of two concurrently requested permits, so their tokens are not compared.
  */
 export class Exclusion extends Rule {
   readonly #locks = new DefaultMap<string, OfLock>(() => new OfLock());
-  /** The highest fence when each call for permits began. */
+  /** For each call, the claim with the highest token at the time the call began. */
   readonly #asked = new WeakMap<Wait, Claim>();
 
   see({ line }: Entry, { wait, pending, began, ended }: Change): void {
@@ -48,12 +49,12 @@ export class Exclusion extends Rule {
     ofLock.open.add(claim);
     let before = claim.beside ? ofLock.highestAlone : ofLock.highest;
     if (claim.beside?.mode === 'permit') before = wait && this.#asked.get(wait);
-    // It counts for nothing, unless the answer to a request that was under way makes it good.
+    // An expired claim is ignored, unless the response to an in-flight request makes it valid later.
     if (isGood(claim)) this.#compareFence(claim, before);
     else ofLock.void.set(claim, before);
   }
 
-  /** It may have become good since it began. */
+  /** Checks the token of an initially expired claim if the claim has become valid since. */
   #checkVoid(claim: Claim): void {
     const { void: voided } = this.#locks.of(claim.lock);
     if (!voided.has(claim) || !isGood(claim)) return;
@@ -61,7 +62,7 @@ export class Exclusion extends Rule {
     voided.delete(claim);
   }
 
-  /** @param before - the claim with the highest fence of those that came before it */
+  /** @param before - the earlier claim with the highest token, which this claim must exceed */
   #compareFence(claim: Claim, before: Claim | undefined): void {
     const ofLock = this.#locks.of(claim.lock);
     if (before && claim.fence <= before.fence) {
@@ -82,14 +83,14 @@ export class Exclusion extends Rule {
       ofLock.ended.push(claim);
       ofLock.unjudged.push(claim);
     }
-    // Whoever was there before that moment has been read to its end.
+    // Every claim that started before this time has ended, so the checker knows its full interval.
     const earliest = Math.min(now, ...[...ofLock.open].map(({ from }) => from));
     for (const one of ofLock.unjudged) if (one.from < earliest) this.#judge(one, ofLock);
     ofLock.unjudged = ofLock.unjudged.filter(({ from }) => from >= earliest);
     ofLock.ended = ofLock.ended.filter(({ until }) => until > earliest);
   }
 
-  /** What is claimed grows only where a claim begins. */
+  /** Checks for overlaps at the start of a claim. That is enough, because an overlap can only begin there. */
   #judge(claim: Claim, { ended }: OfLock): void {
     const { lock, beside, from: at } = claim;
     const claimed = ended.filter(({ from, until }) => from <= at && at < until);
@@ -99,7 +100,7 @@ export class Exclusion extends Rule {
   }
 }
 
-/** Whether somebody is beside one that is alone, or these are more permits than there are. */
+/** Whether these simultaneous claims violate an exclusive claim or exceed the number of permits. */
 function isTooMuch(claims: readonly Claim[]): boolean {
   const permits = claims.flatMap(({ beside }) => (beside?.mode === 'permit' ? [beside] : []));
   const weight = permits.reduce((sum, permit) => sum + permit.weight, 0);

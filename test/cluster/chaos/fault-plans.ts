@@ -1,4 +1,4 @@
-/** How often each kind of fault is chosen for processes that lock by Leases, and by lock servers; and what it is. */
+/** For each kind of fault: its weight in a run on Leases, its weight in a run on lock servers, and a description. */
 export const FAULTS = {
   kill: [6, 8, 'SIGKILL of a process; half of them run under `leasehold run`'],
   'kill-with-supervisor': [2, 3, 'SIGKILL of a process and of its `leasehold run`'],
@@ -43,18 +43,18 @@ export const FAULTS = {
 
 export type FaultKind = keyof typeof FAULTS;
 
-/** What happens to the system, and when. */
+/** Defines which faults are injected, and when. */
 export interface FaultPlan {
   readonly weights: readonly (readonly [FaultKind, number])[];
-  /** How long faults come upon faults: milliseconds. */
+  /** The duration of a storm, a period of overlapping faults, in milliseconds. */
   readonly stormMs: number;
   /**
-   * Between two storms some of these hit somebody who holds a lock, and nothing else happens: what a
-   * recovery takes is then known to be its doing.
+   * Faults that are injected one at a time between two storms, preferably into a lock holder. The recovery time can
+   * then be attributed to that fault.
    */
   readonly singles: readonly FaultKind[];
   readonly betweenStorms: number;
-  /** For how long nothing happens then: longer than all that was hurt may take to recover. */
+  /** The fault-free time after a fault or storm. It must be longer than the recovery may take. */
   readonly calmAfter: (what: FaultKind | 'storm') => number;
 }
 
@@ -65,7 +65,7 @@ function weightsOf(locks: 0 | 1): [FaultKind, number][] {
     .filter(([, weight]) => weight > 0);
 }
 
-/** @param limit - how long a storm needs to be recovered from, in milliseconds */
+/** @param limit - the time allowed for recovery after a storm, in milliseconds */
 export function planOnLeases(limit: number): FaultPlan {
   return {
     weights: weightsOf(0),
@@ -85,11 +85,11 @@ export function planOnLeases(limit: number): FaultPlan {
 }
 
 /**
- * @param ttl - of the sessions of the lock servers, in milliseconds
- * @param clientTtl - for how long the servers count a worker after its last message
+ * @param ttl - the session TTL of the lock servers, in milliseconds
+ * @param clientTtl - how long the servers consider a worker alive after its last message
  */
 export function planOnLockServers(ttl: number, clientTtl: number): FaultPlan {
-  // Others notice, and wait for those whom they do not know.
+  // The other servers detect the failure, then wait one client TTL for clients that they do not know.
   const takeover = 1.1 * ttl + clientTtl + 2_000;
   const orderly = new Set<FaultKind | 'storm'>(['host-update', 'host-end']);
   return {

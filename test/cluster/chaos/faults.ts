@@ -9,20 +9,20 @@ import { ServerFaults } from './server-faults.ts';
 import { isHarmful, type StallWatch } from './stalls.ts';
 import type { WorkerSlot } from './workers.ts';
 
-/** In ttls: long enough to be taken for dead. */
+/** Duration of a single fault, in TTLs: long enough for the target's session to expire. */
 const SINGLE_LENGTH = 1.5;
-/** At most so long a single fault waits for a lock that is held. */
+/** Maximum time that a single fault waits for some worker to hold a lock. */
 const PATIENCE_MS = 3_000;
-/** A machine that never lets everybody run for long enough cannot show what it takes to recover. */
+/** Maximum extension of a calm period for machine stalls. A machine that keeps stalling cannot show recovery times. */
 const PATIENCE_WITH_MACHINE_MS = 20_000;
-/** So often a kind is chosen that has not been yet. */
+/** Probability of choosing a kind of fault that has not been injected yet. */
 const FRESH = 0.5;
 
-/** From when to when faults were at work; then there was calm. */
+/** A period in which faults were active. A calm period follows it. */
 export interface Storm {
   readonly at: number;
   readonly until: number;
-  /** Whether it was one fault alone. */
+  /** Whether the period had only a single fault. */
   readonly single: boolean;
 }
 
@@ -34,7 +34,7 @@ interface Parts {
   readonly lockServers?: LockServers | undefined;
 }
 
-/** Hurts workers, links and servers, as a seed says, in storms. */
+/** Injects storms of faults into workers, network links and servers. The seed determines the faults. */
 export class FaultScheduler {
   readonly faults: Fault[] = [];
   readonly storms: Storm[] = [];
@@ -66,7 +66,7 @@ export class FaultScheduler {
     );
   }
 
-  /** Storms, single faults, and calm after each of them, for so long; ends with a calm. */
+  /** Alternates storms and single faults for the given time. Each is followed by a calm period, also the last one. */
   async run(milliseconds: number): Promise<void> {
     const end = monotonic() + milliseconds;
     if (this.#kinds.length === 0) await sleep(milliseconds);
@@ -89,7 +89,7 @@ export class FaultScheduler {
     }
   }
 
-  /** Until nothing has happened for so long, neither by this test nor by the machine. */
+  /** Waits until `length` milliseconds have passed without a fault or a harmful machine stall. */
   async #calm(length: number): Promise<void> {
     const from = monotonic();
     const patience = from + length + PATIENCE_WITH_MACHINE_MS;
@@ -108,7 +108,7 @@ export class FaultScheduler {
     this.storms.push({ at, until: monotonic(), single });
   }
 
-  /** Begins one fault after the other until then, and ends all of them. */
+  /** Starts random faults until the given time, then ends all of them. */
   async #rage(until: number): Promise<void> {
     while (monotonic() < until) {
       await sleep(this.#random.between(50, 500));
@@ -149,7 +149,7 @@ export class FaultScheduler {
     }
     if (family === 'route') {
       const worker = this.#victim();
-      // To all lock servers, or to one of them.
+      // Affect the routes to all lock servers, or to only one.
       const isAll = this.#random.chance(0.7);
       return this.#hurtLink(
         kind,
@@ -199,7 +199,7 @@ export class FaultScheduler {
     this.faults.push({ kind: 'clock-jump', target: worker.name, at, until: at, detail });
   }
 
-  /** Mostly a process that holds a lock: its death is the one that others have to recover from. */
+  /** Picks a worker, usually one that holds a lock, because others then have to recover from its failure. */
   #victim(supervisedOnly = false): WorkerSlot {
     const workers = this.#workers.filter(({ traits }) => !supervisedOnly || traits.supervised);
     const holders = workers.filter((worker) => worker.holds && !worker.disturbed);
@@ -207,7 +207,7 @@ export class FaultScheduler {
     return this.#random.pick(isAny ? workers : holders);
   }
 
-  /** @param of - whose connections these are */
+  /** @param of - the worker or server that owns the connections */
   async #hurtLink(
     kind: FaultKind,
     of: { readonly name: string; readonly ttl: number },
@@ -240,7 +240,7 @@ export class FaultScheduler {
       last *= 3;
     }
     await this.#pause(last);
-    // Half of the times that answers were lost, the connections break before they arrive.
+    // If responses were held back, reset the connections in half of the cases so that the responses are lost.
     const isReset = what === 'deaf' && random.chance(0.5);
     for (const proxy of proxies) {
       if (isReset) proxy.reset();
@@ -277,12 +277,12 @@ export class FaultScheduler {
     this.faults.push({ kind, target, at, until: monotonic() });
   }
 
-  /** In milliseconds, from so many ttls to so many. */
+  /** Picks the duration of a fault, in milliseconds. The bounds are in TTLs. */
   #length({ ttl }: { readonly ttl: number }, least: number, most: number): number {
     return (this.#single ? SINGLE_LENGTH : this.#random.between(least, most)) * ttl * 1_000;
   }
 
-  /** Sleeps, or less when the storm ends. */
+  /** Sleeps, but wakes early if the storm ends. */
   async #pause(milliseconds: number): Promise<void> {
     await sleep(milliseconds, undefined, { signal: this.#over.signal }).catch(() => undefined);
   }

@@ -6,44 +6,44 @@ import type { Standstill } from './standstills.ts';
 import { countOf, type Mode, type ModeCounts } from './tally.ts';
 
 export interface Figures {
-  /** Holds that followed one of another process, and could not be beside it. */
+  /** Number of holds that followed a conflicting hold of another process. */
   readonly handoffs: number;
-  /** Sessions that ended as nobody needed them. */
+  /** Number of sessions that ended because they were idle. */
   readonly rests: number;
-  /** By what was asked for. */
+  /** Counts by lock mode. */
   readonly modes: Readonly<Record<Mode, ModeCounts>>;
   readonly processes: number;
-  /** What calls ended with, when not with a hold. */
+  /** The outcomes of calls that did not acquire the lock. */
   readonly outcomes: Readonly<Record<string, number>>;
-  /** How many of each kind. */
+  /** Number of faults by kind. */
   readonly faults: Readonly<Record<string, number>>;
-  /** After how many of them, and of the standstills of the machine, there was calm for long enough to judge. */
+  /** Number of calm periods, after faults or machine stalls, that were long enough to check the recovery. */
   readonly calms: number;
-  /** From the end of a storm to the next grant of a lock: the longest, in milliseconds. */
+  /** The longest time from the end of a storm to the next grant of a lock, in milliseconds. */
   readonly slowestRecovery: number;
   readonly longestStandstill: Standstill | undefined;
-  /** The longest that anybody waited. */
+  /** The longest wait of any call. */
   readonly longestWait: number;
-  /** Why processes lost locks of lock servers while they held them. */
+  /** Number of lost lock server locks, by reason. */
   readonly lost: Readonly<Record<string, number>>;
   readonly costs: readonly Cost[];
 }
 
-/** What one kind of fault has cost, when there was no other. */
+/** The impact of one kind of fault when it was injected alone. */
 interface Cost {
   readonly kind: string;
   readonly times: number;
-  /** Of each time the longest that a wanted lock was held by nobody while the machine ran: milliseconds. */
+  /** Each injection's longest time without a holder for a requested lock, excluding machine stalls, in milliseconds. */
   readonly median: number;
   readonly worst: number;
-  /** Locks of lock servers that processes lost to which nothing had happened. */
+  /** Number of lock server locks lost by processes that were not the target of the fault. */
   readonly lost: number;
 }
 
-/** What was under way right before a fault may look as if it came of it. */
+/** A gap that starts up to this long before a fault is attributed to that fault. */
 const BEFORE_MS = 100;
 
-/** @param checker - that has read everything */
+/** @param checker - must have read all histories */
 export function figuresOf(checker: Checker): Figures {
   const { evidence, tally, standstills } = checker;
   const { handoffs, rests, modes, outcomes, longestWait, losses } = tally;

@@ -4,9 +4,8 @@ import type { LeaseholdEvent } from '../../../src/index.ts';
 export { monotonic } from '../../../harness/util/statistics.ts';
 
 /**
- * What a worker has done and seen, one JSON line each. Times are milliseconds of CLOCK_MONOTONIC,
- * which all processes of a machine share, whatever the worker's own clock says. `call` numbers the
- * calls of one process.
+ * One JSON line of a worker's history. Times are milliseconds of CLOCK_MONOTONIC, which all processes of a machine
+ * share, regardless of the worker's simulated clock. `call` is a sequence number within one process.
  */
 export type Line = { readonly at: number } & Untimed;
 
@@ -20,7 +19,7 @@ export type Untimed =
       readonly how: string;
       readonly beside?: Company | undefined;
     }
-  /** Holds, and found it valid before `at`; claims to hold until `until`. */
+  /** The hold was found valid before `at`, and the process claims it until `until`. */
   | {
       readonly type: 'held';
       readonly call: number;
@@ -29,15 +28,15 @@ export type Untimed =
       readonly fence: string;
       readonly beside?: Company | undefined;
     }
-  /** Still valid while held: the claim reaches to `until` now. */
+  /** The hold is still valid, and the claim now extends to `until`. */
   | { readonly type: 'still'; readonly call: number; readonly until: number }
-  /** Is about to call release, or downgrade; claims nothing from here on. */
+  /** About to call release or downgrade. The claim ends here. */
   | { readonly type: 'release'; readonly call: number }
   | { readonly type: 'released'; readonly call: number }
   | { readonly type: 'lost'; readonly call: number; readonly reason: string }
   /** The call ended without a hold. */
   | ({ readonly type: 'unheld'; readonly call: number } & Told)
-  /** About to add one to the counter that all share. */
+  /** About to increment the shared counter. */
   | { readonly type: 'add' }
   | { readonly type: 'added'; readonly sum: number }
   /** Begins the run of a tick. */
@@ -45,25 +44,25 @@ export type Untimed =
   | { readonly type: 'event'; readonly event: EventLine }
   | { readonly type: 'closing' | 'closed' };
 
-/** What became of a call: `DONE`, or the code of the error. */
+/** The outcome of a call: `DONE`, or the error code. */
 export interface Told {
   readonly outcome: string;
   readonly detail?: string;
 }
 
-/** Whom a hold may have beside it: other readers, or other permits. One without any is alone. */
+/** How a hold is shared: with other readers, or with other permits. A hold without this value is exclusive. */
 export type Company =
   | { readonly mode: 'shared' }
   | { readonly mode: 'permit'; readonly weight: number; readonly limit: number };
 
-/** An event of the library, as JSON carries it. */
+/** A library event, serialized as JSON. */
 type EventLine = { readonly type: LeaseholdEvent['type'] } & Readonly<Record<string, unknown>>;
 
 /** How a process was ended by SIGKILL. */
 export interface Killed {
-  /** Before the signal was sent. */
+  /** The time just before the signal was sent. */
   readonly at: number;
-  /** `supervised`: its parent, `leasehold run`, was there to see it. */
+  /** `supervised` means that the parent, `leasehold run`, survived and observed the exit. */
   readonly how: 'alone' | 'supervised' | 'with its supervisor';
 }
 
@@ -74,14 +73,14 @@ export interface WorkerProcess {
   readonly killed?: Killed | undefined;
 }
 
-/** Something that the test did to the system. */
+/** A fault that the test injected. */
 export interface Fault {
   readonly kind: string;
   /** A worker, or a server (`server:...`). */
   readonly target: string;
-  /** Before it was begun. */
+  /** The time just before the fault started. */
   readonly at: number;
-  /** When it was over. */
+  /** When the fault ended. */
   readonly until: number;
   readonly detail?: string;
 }
@@ -92,7 +91,7 @@ export interface Entry {
   readonly line: Line;
 }
 
-/** Writes lines so that a SIGKILL right after the call loses none: the kernel has them. */
+/** Writes lines synchronously, so that a SIGKILL right after the call loses nothing. */
 export class HistoryWriter {
   readonly #file: number;
 
@@ -109,12 +108,12 @@ export class HistoryWriter {
   }
 }
 
-/** The identity under which a process connects: its sessions are called after it. */
+/** The identity with which a process connects. Its session names are derived from it. */
 export function identityOf(process: string): string {
   return process.replace('.', '-');
 }
 
-/** Which worker a process is a start of. */
+/** Returns the name of the worker that a process belongs to. */
 export function workerOf(process: string): string {
   return process.split('.')[0] ?? process;
 }

@@ -3,23 +3,23 @@ import { monotonic, type Company } from './history.ts';
 import { clock, outcomeOf, record, tell } from './self.ts';
 
 const SAMPLE_MS = 200;
-/** From here on the test is told of a hold, so that a fault can hit it. */
+/** Holds of at least this duration are reported to the test, so that a fault can target the holder. */
 export const LONG_HOLD_MS = 300;
 
-/** What is asked for, and how. */
+/** The requested lock, and how the call waits for it. */
 interface Ask {
   readonly lock: string;
   readonly how: string;
-  /** Whom it may be beside. */
+  /** How the hold is shared with others. Undefined for an exclusive hold. */
   readonly beside?: Company | undefined;
 }
 
-/** A call, by its number. */
+/** A request with its sequence number. */
 export interface Call extends Ask {
   readonly call: number;
 }
 
-/** What locks, permits and terms have in common for the history. */
+/** The properties of locks, permits and terms that the history needs. */
 interface Claim {
   readonly valid: boolean;
   readonly validFor: number;
@@ -36,7 +36,7 @@ export function beginCall(ask: Ask): Call {
   return call;
 }
 
-/** Resolves when the call has ended: with undefined, if without a hold. */
+/** Resolves with the hold. If the call ends without one, records the outcome and resolves with undefined. */
 export async function granted<T>(
   { call }: Call,
   granting: Promise<T | undefined>,
@@ -47,7 +47,7 @@ export async function granted<T>(
   return undefined;
 }
 
-/** Gives a hold back. From here on the call claims nothing. */
+/** Releases a hold. Its claim ends before the release starts. */
 export async function release({ call }: Call, releasing: () => Promise<unknown>): Promise<void> {
   record({ type: 'release', call });
   await releasing();
@@ -55,9 +55,9 @@ export async function release({ call }: Call, releasing: () => Promise<unknown>)
 }
 
 /**
- * Writes down the claims of one hold for as long as it lasts.
+ * Keeps a hold for `duration` milliseconds, and periodically records its validity.
  *
- * @param isOver - whether it may end earlier
+ * @param isOver - returns true to end the hold early
  */
 export async function keep(
   call: Call,
@@ -92,16 +92,16 @@ async function look(
     const left = Math.min(SAMPLE_MS, end - monotonic());
     await sleep(Math.max(1, left), undefined, { signal: lost.signal }).catch(() => undefined);
     const until = validUntil(claim);
-    // A hold may have run out long before its signal says so, if this process was frozen.
+    // Check the validity too: if this process was frozen, a hold can expire long before its signal aborts.
     if (until !== undefined) record({ type: 'still', call: call.call, until });
   }
 }
 
 /**
- * Valid now means: nobody else holds it until then. That is no later than what the library said, and what is recorded
- * afterwards no earlier, so that a pause in between claims less, never more.
+ * Returns the time until which no other process may hold the lock. The clock is read before `validFor`, and the history
+ * line is timestamped afterwards, so a pause in between can only shorten the claim.
  *
- * @returns undefined if it is not valid
+ * @returns undefined if the hold is not valid
  */
 function validUntil(claim: Claim): number | undefined {
   const before = monotonic();

@@ -16,12 +16,12 @@ import { linkTo, type Link } from './workers.ts';
 
 const PROGRAM = join(import.meta.dirname, '../../../src/cli/main.ts');
 const LAST_WORDS = 20;
-/** As Kubernetes has it: whoever does not end in order by then is killed. */
+/** As in Kubernetes, a server that has not shut down within this grace period is killed. */
 const GRACE_MS = 30_000;
 const PROBE_MS = 100;
 /** The exit code of a program that cannot reach the API server. */
 const UNREACHABLE = 69;
-/** Those of one that is told to end: it was done, or has not begun to serve. */
+/** Expected exit codes after SIGTERM: the server shut down cleanly, or had not started serving yet. */
 const ENDED: readonly unknown[] = [0, UNREACHABLE, 128 + constants.signals.SIGTERM];
 const RESTART_MS = 500;
 
@@ -30,13 +30,13 @@ export interface LockServersOptions {
   readonly service: string;
   readonly namespace: string;
   readonly directory: string;
-  /** Seconds. */
+  /** The servers' TTL, in seconds. */
   readonly ttl: number;
-  /** How many run, but for faults. */
+  /** The number of servers that run when there is no fault. */
   readonly replicas: number;
 }
 
-/** Lock servers as a Deployment has them: in a rolling update there is one more. */
+/** Runs lock servers like a Deployment does, with one extra server during a rolling update. */
 export class LockServers {
   readonly slots: readonly LockServer[];
 
@@ -57,21 +57,21 @@ export class LockServers {
     return servers;
   }
 
-  /** One that runs, and to which nothing happens. */
+  /** Picks a running server that has no active fault. */
   victim(random: SeededRandom): LockServer | undefined {
     const free = this.slots.filter(({ isRunning, disturbed }) => isRunning && !disturbed);
     return free.length === 0 ? undefined : random.pick(free);
   }
 
-  /** Puts a new server in the place of each that runs, one after the other. */
+  /** Performs a rolling update: replaces the running servers one at a time. */
   async update(): Promise<void> {
     const old = this.slots.filter(({ isRunning, disturbed }) => isRunning && !disturbed);
     for (const server of old) {
-      // An update that a fault has disturbed leaves one too many.
+      // An earlier update that a fault interrupted may have left an extra server.
       const isOneMore = this.slots.every(({ isRunning }) => isRunning);
       const next = this.slots.find(({ isRunning, disturbed }) => !isRunning && !disturbed);
       if (!isOneMore) await next?.start();
-      // Nor does Kubernetes go on before the new one is ready.
+      // Like Kubernetes, continue only after the new server is ready.
       if (next && !(await next.isReadySoon())) return;
       if (server.disturbed) continue;
       server.disturbed = true;
@@ -80,7 +80,7 @@ export class LockServers {
     }
   }
 
-  /** What went wrong with servers that were not killed. */
+  /** Descriptions of server exits that the test did not cause. */
   get crashes(): readonly string[] {
     return this.slots.flatMap((slot) => slot.crashes);
   }
@@ -90,28 +90,28 @@ export class LockServers {
   }
 }
 
-/** One port on which a lock server runs, or none. */
+/** A slot for one lock server on a fixed port. The slot may be empty. */
 export class LockServer {
   readonly name: string;
   readonly port: number;
-  /** Between it and the API server. */
+  /** The proxy between this server and the API server. */
   readonly proxy: FaultProxy;
   readonly crashes: string[] = [];
   readonly #options: LockServersOptions;
   readonly #kubeconfig: string;
-  /** What it says, with times: for those who keep the histories. */
+  /** File descriptor of the server's timestamped log, which is kept with the histories. */
   readonly #log: number;
   #child: ChildProcess | undefined;
   #isEnding = false;
-  /** Whether a fault has killed the server, and its supervisor starts the next one. */
+  /** Whether a fault has killed the server, and the supervisor is restarting it. */
   #isKilled = false;
   #gone = Promise.resolve();
-  /** Of the next server that serves. A start and a crash may both wait for it. */
+  /** Resolves when the next server process is serving. `start` and `crash` may both wait for it. */
   #serving = Promise.withResolvers<undefined>();
   #isClosed = false;
   /** The port of /readyz. */
   #probes = 0;
-  /** Whether a fault is at work on its process. */
+  /** Whether a fault is active on the server's process. */
   disturbed = false;
 
   constructor(name: string, port: number, link: Link, options: LockServersOptions) {
@@ -123,7 +123,7 @@ export class LockServer {
     this.#log = openSync(join(options.directory, `${name}.log`), 'a');
   }
 
-  /** Seconds. */
+  /** The server's TTL, in seconds. */
   get ttl(): number {
     return this.#options.ttl;
   }
@@ -132,7 +132,7 @@ export class LockServer {
     return this.#child !== undefined;
   }
 
-  /** Resolves when workers can connect, or when it has ended before. */
+  /** Resolves when workers can connect, or when the server exits first. */
   async start(): Promise<void> {
     const { service, namespace, ttl } = this.#options;
     const child = spawn(
@@ -149,12 +149,12 @@ export class LockServer {
     const words: string[] = [];
     this.#gone = once(child, 'exit').then(async ([code, signal]): Promise<void> => {
       this.#child = undefined;
-      // One that has only just started ends by the signal itself.
+      // A server that has just started has no signal handler yet, so the signal kills it.
       if (this.#isEnding && (signal !== null || ENDED.includes(code))) return;
-      // Outside of a Pod it does not wait for an API server that is away. Kubernetes would start it again, too.
+      // Outside of a Pod, the server exits if the API server is unreachable. Restart it, as Kubernetes would.
       if (code === UNREACHABLE) {
         await sleep(RESTART_MS);
-        // An update may have started it meanwhile.
+        // A rolling update may have started a server in this slot in the meantime.
         return this.#isClosed || this.isRunning ? undefined : this.start();
       }
       const how = String(signal ?? `code ${String(code)}`);
@@ -176,12 +176,12 @@ export class LockServer {
     await this.#untilServing();
   }
 
-  /** Or until it has ended. */
+  /** Resolves when the server is serving or has exited. */
   #untilServing(): Promise<void> {
     return Promise.race([this.#serving.promise, this.#gone]);
   }
 
-  /** Whether it owns its share of the locks before patience ends. */
+  /** Whether the server becomes ready, which means that it owns its share of the locks, within the grace period. */
   async isReadySoon(): Promise<boolean> {
     const url = `http://127.0.0.1:${String(this.#probes)}/readyz`;
     for (const end = monotonic() + GRACE_MS; this.isRunning && monotonic() < end;) {
@@ -192,7 +192,7 @@ export class LockServer {
     return false;
   }
 
-  /** Kills the server alone. Resolves when the next one serves, which its supervisor starts. */
+  /** Kills the server but not its supervisor. Resolves when the restarted server is serving. */
   async crash(): Promise<void> {
     this.disturbed = true;
     this.#isKilled = true;
@@ -202,7 +202,7 @@ export class LockServer {
     this.disturbed = false;
   }
 
-  /** By SIGTERM in order, by SIGKILL at once, with its supervisor; resolves when both are gone. */
+  /** Stops the server and its supervisor, gracefully (SIGTERM) or immediately (SIGKILL), and waits for the exit. */
   async end(signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
     const child = this.#child;
     if (!child) return;
@@ -232,7 +232,7 @@ export class LockServer {
     closeSync(this.#log);
   }
 
-  /** The supervisor, and the server once that runs. */
+  /** Returns the PID of the supervisor, followed by that of the server once it runs. */
   #processes(): number[] {
     const pid = this.#child?.pid;
     return pid === undefined ? [] : [pid, ...childrenOf(pid)];

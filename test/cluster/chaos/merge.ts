@@ -8,10 +8,10 @@ export interface RecordedProcess extends WorkerProcess {
 }
 
 /**
- * All that was recorded, in the order of time, read from the files line by line: memory does not grow
- * with the length of the run.
+ * Yields the entries of all histories in time order. The files are read line by line, so memory use does not grow with
+ * the length of the run.
  *
- * @param slots - the processes of each worker, which ran one after the other
+ * @param slots - for each worker, its processes in the order in which they ran
  */
 export async function* merged(
   slots: readonly (readonly RecordedProcess[])[],

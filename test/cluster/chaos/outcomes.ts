@@ -4,10 +4,13 @@ import { Rule, type Change } from './rule.ts';
 type Unheld = Extract<Line, { readonly type: 'unheld' }>;
 
 const EXPECTED = ['TAKEN', 'TIMEOUT', 'ABORTED'];
-/** Who only tries is told at once what is wrong. An API server that has just started denies everything to ordinary users. */
+/**
+ * Errors that `tryAcquire` reports instead of retrying. A just-started API server denies all requests of ordinary
+ * users.
+ */
 const REFUSED_AT_ONCE = ['API_UNREACHABLE', 'FORBIDDEN', 'SERVER_UNREACHABLE'];
 
-/** Calls that end without a hold do so with outcomes that a caller may see. */
+/** Checks that calls which do not acquire the lock end with an expected outcome. */
 export class Outcomes extends Rule {
   see({ from, line }: Entry, { wait }: Change): void {
     if (line.type !== 'unheld' || !wait || isExpected(line, wait.how)) return;
@@ -17,7 +20,9 @@ export class Outcomes extends Rule {
   }
 }
 
-/** A try may find the API server away or busy, and a waiter waits for it; what is downgraded may be lost meanwhile. */
+/**
+ * Only `tryAcquire` may fail on an unreachable or busy API server: `acquire` retries. A downgrade may lose the lock.
+ */
 function isExpected({ outcome, detail }: Unheld, how: string): boolean {
   if (how === 'downgrade') return outcome === 'LOST';
   if (EXPECTED.includes(outcome)) return true;

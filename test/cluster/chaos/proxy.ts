@@ -1,12 +1,12 @@
 import { type AddressInfo, createServer, connect, type Server, type Socket } from 'node:net';
 import { monotonic } from './history.ts';
 
-/** What happens to the bytes of one direction. */
+/** The network conditions in one direction. */
 export interface Conditions {
-  /** Milliseconds that each byte is late. */
+  /** Delay of each byte, in milliseconds. */
   readonly latency: number;
   readonly bytesPerSecond: number;
-  /** Bytes wait until the condition ends; then they go on as if nothing had been. */
+  /** Bytes are buffered while this is true, and delivered normally afterwards. */
   readonly blocked: boolean;
 }
 
@@ -17,11 +17,11 @@ export const CLEAR: Conditions = {
 };
 
 /**
- * The network between one worker and its servers: a TCP proxy whose faults can be set at any
- * time. TLS passes through it, so it can lose and delay bytes and never change them.
+ * A TCP proxy that injects network faults between one worker and its servers. TLS passes through, so the proxy can drop
+ * and delay bytes but never change them.
  *
- * Bytes on their way are delivered even when their sender has closed the connection meanwhile, as
- * in a real network: a request may take effect long after its sender has given it up.
+ * As in a real network, bytes in flight are delivered even after their sender has closed the connection. A request may
+ * therefore take effect long after its sender has given up.
  */
 export class FaultProxy {
   readonly port: number;
@@ -52,14 +52,14 @@ export class FaultProxy {
     });
   }
 
-  /** @param targets - ports; connections go to them in turns, as a load balancer would have it */
+  /** @param targets - the ports to which connections are distributed round-robin, like a load balancer */
   static async start(targets: readonly number[]): Promise<FaultProxy> {
     const server = createServer({ allowHalfOpen: true });
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
     return new FaultProxy(server, (server.address() as AddressInfo).port, targets);
   }
 
-  /** Sets what happens to requests (`up`) and to answers (`down`), of open connections too. */
+  /** Sets the conditions for requests (`up`) and responses (`down`), including on open connections. */
   set(up: Conditions, down: Conditions): void {
     this.#up = up;
     this.#down = down;
@@ -77,12 +77,12 @@ export class FaultProxy {
     this.reset();
   }
 
-  /** The connections that are open now stay so, and are silent for ever; new ones work. */
+  /** Makes the current connections half-open: they stay open but carry no more data. New connections work. */
   strand(): void {
     for (const link of this.#links) link.strand();
   }
 
-  /** A network without faults. Connections that were stranded are reset. */
+  /** Removes all faults, and resets the half-open connections. */
   heal(): void {
     this.#refusing = false;
     this.set(CLEAR, CLEAR);
@@ -135,13 +135,13 @@ class Link {
   }
 }
 
-/** One that is being shut down cannot be reset: Node would keep it for ever. */
+/** Destroys a socket that is shutting down instead of resetting it, because Node.js would never free it. */
 function reset(socket: Socket): void {
   if (socket.writableEnded) socket.destroy();
   else socket.resetAndDestroy();
 }
 
-/** The bytes from one socket to the other. */
+/** Forwards bytes from one socket to the other. */
 class Direction {
   readonly #sink: Socket;
   readonly #queue: { readonly bytes: Buffer | undefined; readonly due: number }[] = [];
@@ -156,7 +156,7 @@ class Direction {
     source.on('end', () => this.#push(undefined));
     source.on('error', () => this.#push(undefined));
     source.on('close', () => this.#push(undefined));
-    // Nobody is there to whom the rest could be delivered.
+    // The receiver is gone, so drop the queued bytes.
     sink.on('close', () => {
       clearTimeout(this.#timer);
       this.#queue.length = 0;
@@ -165,7 +165,7 @@ class Direction {
 
   set(conditions: Conditions): void {
     this.#conditions = conditions;
-    // What is held back by the bandwidth that was keeps nothing waiting that comes now.
+    // The backlog from the previous bandwidth limit must not delay new bytes.
     this.#busyUntil = 0;
     this.#flush();
   }

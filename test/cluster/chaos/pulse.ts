@@ -4,16 +4,16 @@ import { monotonic } from './history.ts';
 import type { StallWatch } from './stalls.ts';
 
 const REST_MS = 100;
-/** An API server that has the processor for it answers in a tenth of that. */
+/** An API server with enough CPU responds in a tenth of this time. */
 const SLOW_MS = 250;
-/** Whoever does not answer for so long is asked anew. */
+/** A request is retried if it gets no response within this time. */
 const PATIENCE_MS = 2_000;
 
 /**
- * Writes to a Lease that nobody else knows, again and again: while that takes long, or fails, nobody can renew, nor
- * recover, in time.
+ * Probes the API servers by repeatedly writing to a private Lease. While these writes are slow or fail, workers cannot
+ * renew or recover in time either, so the period is recorded as a stall.
  *
- * @param servers - each API server, by its own address
+ * @param servers - a direct connection to each API server
  */
 export async function feelPulse(
   servers: readonly ClusterAccess[],

@@ -11,7 +11,7 @@ export interface Recorded {
 
 type Run = Partial<Omit<Evidence, 'processes'>>;
 
-/** A history from a few words: what one call did and when; alone unless told. */
+/** Builds the history lines of one call that acquires a lock. The hold is exclusive by default. */
 export function hold(
   call: number,
   version: number,
@@ -40,7 +40,7 @@ export function killed(recorded: Recorded, at: number, how: 'alone' | 'supervise
   return { ...recorded, process: { ...recorded.process, killed: { at, how } } };
 }
 
-/** Has the histories read in the order of time, and returns the checker and what it has found. */
+/** Feeds the histories to a checker in time order, and returns the checker and the violated rules. */
 export function read(
   recorded: readonly Recorded[],
   run: Run = {},

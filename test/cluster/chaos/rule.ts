@@ -3,24 +3,24 @@ import type { Violation } from './evidence.ts';
 import type { Entry } from './history.ts';
 import type { Wait } from './waits.ts';
 
-/** What an entry tells. */
+/** How a history entry changes the claims and the waiting calls. */
 export interface Change extends ClaimChange {
-  /** The call that begins to wait by it, or that it answers. */
+  /** The call that the entry starts or completes. */
   readonly wait?: Wait | undefined;
 }
 
 /**
- * Something that a run must never show. Is given all that was recorded in the order of time, and keeps only what is
- * under way: an hour takes no more memory than a minute.
+ * An invariant that every run must satisfy. A rule receives all history entries in time order and keeps only the state
+ * of operations in progress, so its memory use does not grow with the length of the run.
  */
 export abstract class Rule {
   readonly violations: Violation[] = [];
 
   abstract see(entry: Entry, change: Change): void;
 
-  /** @param open - the claims that are open when all has been read */
+  /** @param open - the claims that are still open after the last entry */
   finish(_open: readonly Claim[]): void {
-    // Most know everything when it happens.
+    // Most rules have nothing left to check at the end.
   }
 
   protected violate(
@@ -33,7 +33,7 @@ export abstract class Rule {
   }
 }
 
-/** A map that makes what is missing. */
+/** A map that creates missing values on demand. */
 export class DefaultMap<Key, Value> extends Map<Key, Value> {
   readonly #make: () => Value;
 

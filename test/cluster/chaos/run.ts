@@ -5,7 +5,7 @@ import { commit } from '../../support/commit.ts';
 import { runChaos, type ChaosOptions } from './chaos.ts';
 import { renderPage } from './report.ts';
 
-// Each worker that starts would compile the sources anew.
+// Without a compile cache, every worker would compile the sources again when it starts.
 process.env.NODE_COMPILE_CACHE ??= join(
   import.meta.dirname,
   '../../../node_modules/.cache/compiled',

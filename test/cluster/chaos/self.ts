@@ -7,7 +7,7 @@ import { SeededRandom } from '../../../harness/util/seeded-random.ts';
 import { tellStalls } from './stalls.ts';
 import { WorkerClock, type ClockSettings } from './worker-clock.ts';
 
-/** What a worker or a sidecar is started with. */
+/** The settings of a worker or sidecar process. */
 export interface WorkerSettings {
   readonly kubeconfig: string;
   readonly namespace: string;
@@ -17,9 +17,9 @@ export interface WorkerSettings {
   readonly seed: number;
   readonly history: string;
   readonly clock: ClockSettings;
-  /** Where the locks are if not in Leases. */
+  /** Set if the locks are on lock servers instead of in Leases. */
   readonly lockServers?: { readonly name: string; readonly routes: Routes } | undefined;
-  /** The port of the sidecar by which it locks; of a sidecar, its own. */
+  /** For a worker, the port of its sidecar. For a sidecar, the port to listen on. */
   readonly sidecar?: number | undefined;
 }
 
@@ -29,12 +29,12 @@ export type FromWorker =
 export type ToWorker =
   { readonly type: 'finish' } | { readonly type: 'jump'; readonly milliseconds: number };
 
-// What all modules of a worker share: this process has only one of each.
+// Process-wide singletons that all modules of a worker share.
 export const settings = settingsOfChild() as WorkerSettings;
 export const random = new SeededRandom(settings.seed);
 export const clock = new WorkerClock(settings.clock);
 const history = new HistoryWriter(settings.history);
-/** Aborts when this process is to finish its calls and to close. */
+/** Aborts when this process must finish its calls and close. */
 export const finishing = joinParent();
 
 process.on('message', (message: ToWorker) => {
@@ -47,12 +47,12 @@ export function tell(message: FromWorker): void {
   process.send?.(message);
 }
 
-/** Writes down what happens now. */
+/** Appends a line with the current time to the history. */
 export function record(line: Untimed): void {
   history.write({ at: monotonic(), ...line });
 }
 
-/** Connects as soon as there is an API server, and writes down what happens to sessions and locks. */
+/** Connects, retrying while the API server is unreachable, and records all events in the history. */
 export async function connectPatiently(): Promise<Leasehold> {
   const { kubeconfig, namespace, ttl } = settings;
   const identity = identityOf(settings.process);
@@ -73,7 +73,7 @@ export async function connectPatiently(): Promise<Leasehold> {
   }
 }
 
-/** What became of a call, and its result. */
+/** Returns the outcome of a call, and its result if it succeeded. */
 export async function outcomeOf<T>(call: Promise<T>): Promise<Told & { readonly result?: T }> {
   try {
     return { outcome: 'DONE', result: await call };
@@ -83,7 +83,7 @@ export async function outcomeOf<T>(call: Promise<T>): Promise<Told & { readonly 
   }
 }
 
-/** To be called when all is closed. */
+/** Call this after everything has been closed. */
 export function end(): void {
   record({ type: 'closed' });
   history.close();

@@ -4,10 +4,10 @@ import type { Cluster } from '../../../harness/cluster/server.ts';
 import { monotonic, type Fault } from './history.ts';
 import type { SeededRandom } from '../../../harness/util/seeded-random.ts';
 
-/** At most so often: a server that starts takes a core for seconds. */
+/** Minimum time between two server faults, because a starting server occupies a core for seconds. */
 const REST_MS = 5_000;
 
-/** What happens to one of the API servers, or to the etcd behind them: one thing at a time. */
+/** Injects faults into an API server or etcd, one fault at a time. */
 export class ServerFaults {
   readonly #cluster: Cluster;
   readonly #random: SeededRandom;
@@ -19,7 +19,9 @@ export class ServerFaults {
     this.#random = random;
   }
 
-  /** Undefined when it is too early for another fault. Resolves when all is ready again. */
+  /**
+   * Injects a fault and resolves when the servers are ready again. Returns undefined if it is too early for a fault.
+   */
   async hurt(kind: string, storm: AbortSignal): Promise<Fault | undefined> {
     if (this.#isHurt || monotonic() < this.#mayAt) return undefined;
     this.#isHurt = true;
@@ -55,14 +57,14 @@ export class ServerFaults {
       cluster.etcd.signal('SIGCONT');
       await cluster.untilReady();
     } else if (kind === 'etcd-kill') {
-      // An orderly stop waits 7 s for the watches of the API server. Nothing is lost without it: what
-      // etcd has written is with the kernel.
+      // Use SIGKILL, because a graceful stop waits 7 s for the API server's watches. No data is lost: etcd's writes are
+      // already in the page cache.
       await cluster.etcd.end();
       await pause(0, 1_000);
       await cluster.etcd.start();
       await cluster.untilReady();
     } else {
-      // An orderly stop waits for open watches as long as it may.
+      // A graceful stop waits for open watches until its timeout, so kill the server after a few seconds.
       if (kind === 'server-stop') {
         server.signal('SIGTERM');
         await pause(2_000, 3_000);

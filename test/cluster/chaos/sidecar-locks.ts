@@ -5,17 +5,17 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { LeaseholdError, type LeaseholdErrorCode } from '../../../src/util/errors.ts';
 import type { Held } from '../../../src/index.ts';
 
-/** A program that is dead or frozen for longer loses its locks, though its sidecar lives. */
+/** A program that is dead or frozen for longer than this loses its locks, even if its sidecar is alive. */
 const HOLD = 'hold=3s';
 const PATIENCE = '1h';
 const RETRY_MS = 100;
 const RELEASE_MS = 3_000;
 
-/** What a sidecar tells: of a hold, or an error. */
+/** A sidecar response, which describes a hold or an error. */
 interface Answer {
   readonly status: number;
   readonly fence: string;
-  /** Seconds. */
+  /** In seconds. */
   readonly heldFor: number;
   readonly waited: number;
   readonly code: LeaseholdErrorCode;
@@ -23,12 +23,12 @@ interface Answer {
 }
 
 interface Patience {
-  /** Milliseconds. */
+  /** In milliseconds. */
   readonly timeout?: number;
   readonly signal?: AbortSignal;
 }
 
-/** Takes locks by a sidecar, as programs in other languages do: see docs/sidecar.md. */
+/** Acquires locks through a sidecar, as programs in other languages do: see docs/sidecar.md. */
 export class SidecarLocks {
   readonly #port: number;
   readonly #agent = new Agent({ keepAlive: true });
@@ -53,14 +53,14 @@ export class SidecarLocks {
         void this.release(name, id);
         throw new LeaseholdError(isAborted ? 'ABORTED' : 'TIMEOUT', `${name} was not granted`);
       }
-      // The answer that would have granted it came too late.
+      // The lock was granted but has already been lost, so retry with a new ID.
       if (status === 410) id = randomUUID();
       else if (status !== 503) throw error;
       await pause(RETRY_MS, over);
     }
   }
 
-  /** @throws LeaseholdError as the library, `SERVER_UNREACHABLE` without a sidecar */
+  /** @throws LeaseholdError with the library's codes, or `SERVER_UNREACHABLE` if the sidecar does not respond */
   async tryAcquire(name: string, how: string): Promise<Held | undefined> {
     const id = randomUUID();
     const { status, held, error } = await this.#take(name, id, `${how}&wait=0`);
@@ -71,7 +71,7 @@ export class SidecarLocks {
     throw error;
   }
 
-  /** Resolves when the sidecar has confirmed it, or is away for some time. */
+  /** Resolves when the sidecar confirms the release, or after it has been unreachable for `RELEASE_MS`. */
   async release(name: string, id: string): Promise<void> {
     const over = AbortSignal.timeout(RELEASE_MS);
     while (!over.aborted && !(await this.ask('DELETE', pathOf(name, id), over))) {
@@ -79,7 +79,7 @@ export class SidecarLocks {
     }
   }
 
-  /** Undefined if there was no answer. */
+  /** Resolves with undefined if there was no response. */
   ask(method: string, path: string, signal?: AbortSignal): Promise<Answer | undefined> {
     return new Promise((resolve) => {
       const options = { port: this.#port, method, path, agent: this.#agent };

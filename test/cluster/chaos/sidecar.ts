@@ -4,7 +4,7 @@ import { HttpServer } from '../../../src/sidecar/http-server.ts';
 import { Sidecar } from '../../../src/sidecar/sidecar.ts';
 import { connectPatiently, end, finishing, record, settings } from './self.ts';
 
-/** What `leasehold sidecar` does, with the clocks of the program's machine, and with a history. */
+/** The equivalent of `leasehold sidecar`, but with the worker's simulated clock and with a history. */
 const leasehold = await connectPatiently();
 const sidecar = new Sidecar(leasehold);
 const gate = new PodGate({}, 'chaos');

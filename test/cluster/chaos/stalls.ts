@@ -3,27 +3,27 @@ import { platform } from 'node:os';
 import { monotonic, type Fault } from './history.ts';
 
 const TICK_MS = 100;
-/** Later than that is no matter of a busy event loop. */
+/** A timer that is later than this indicates a stall, not just a busy event loop. */
 const LATE_MS = 200;
-/** A second in which the host takes more than this share of the processors for others does not count. */
+/** A second is treated as a stall if the CPU steal time exceeds this fraction. */
 const MOST_STOLEN = 0.25;
 const SECOND_MS = 1_000;
 const STALL = 'machine-stall';
 const SLOW = 'machine-slow';
-/** The target of those that concern all; others are of one worker. */
+/** The target of stalls that affect all processes. Other stalls have one worker as their target. */
 const MACHINE = 'machine';
-/** The shortest ttl is 2 s, and three renewals have to fit into it: a longer stall may cost somebody its session. */
+/** The shortest TTL is 2 s and must cover three renewals, so a longer stall may make a session expire. */
 const HARMFUL_MS = 500;
 
-/** The processor time of a virtual machine since its start, in any unit. */
+/** The CPU time of a virtual machine since boot, in any unit. */
 export interface ProcessorTime {
   readonly all: number;
   readonly stolen: number;
 }
 
 /**
- * Notices when the machine itself stands still, or has hardly any processor time: a timer comes late, and so does all that
- * is judged. Others add what they notice.
+ * Detects when the machine itself pauses or is starved of CPU. That delays this class's timer, and also everything that
+ * the checker measures. Other components report the stalls they detect with `add`.
  */
 export class StallWatch {
   readonly stalls: Fault[] = [];
@@ -32,14 +32,14 @@ export class StallWatch {
   #dueAt = monotonic() + TICK_MS;
   readonly #timer = setInterval(() => this.tick(monotonic()), TICK_MS).unref();
 
-  /** @param now - by the clock of the histories */
+  /** @param now - on the monotonic clock that the histories use */
   tick(now: number): void {
     if (now - this.#dueAt >= LATE_MS) this.add(this.#dueAt, now);
     this.#dueAt = now + TICK_MS;
     if (now - this.#second.at >= SECOND_MS) this.look(now, processorTime());
   }
 
-  /** @param time - now; undefined where it is not known */
+  /** @param time - the current CPU time, or undefined if the platform does not provide it */
   look(now: number, time: ProcessorTime | undefined): void {
     const { at, time: before } = this.#second;
     this.#second = { at: now, time };
@@ -48,7 +48,7 @@ export class StallWatch {
     this.stalls.push({ kind: SLOW, target: MACHINE, at, until: now });
   }
 
-  /** @param target - the worker that it concerns, if it does not concern all */
+  /** @param target - the affected worker; by default the whole machine */
   add(at: number, until: number, target = MACHINE): void {
     this.stalls.push({ kind: STALL, target, at, until });
   }
@@ -64,8 +64,8 @@ export class StallWatch {
 }
 
 /**
- * Tells when this process could not run for a while, though it did not compute itself: others had the processors, or it was
- * frozen.
+ * Reports periods in which this process could not run, because it was starved of CPU or frozen. Delays caused by its
+ * own computation are not reported.
  */
 export function tellStalls(tell: (at: number, until: number) => void): void {
   let dueAt = monotonic() + TICK_MS;
@@ -96,17 +96,17 @@ export function isStall({ kind }: Fault): boolean {
   return kind === STALL || kind === SLOW;
 }
 
-/** Whether sessions may have ended by it, so that there was no calm. */
+/** Whether the stall was long enough for sessions to expire, so that it interrupts a calm period. */
 export function isHarmful(fault: Fault): boolean {
   return fault.kind === STALL && fault.until - fault.at >= HARMFUL_MS;
 }
 
-/** For how long somebody could not run between two moments: others may have waited for it. */
+/** The total stall time within an interval. A stall of one process counts too, because others may wait for it. */
 export function stalledWithin(faults: readonly Fault[], from: number, to: number): number {
   return timeOf(faults.filter(isStall), from, to);
 }
 
-/** When so much time will have passed in which everybody could run. */
+/** Returns the time at which `length` milliseconds have passed since `from`, not counting stalls. */
 export function dueAfter(faults: readonly Fault[], from: number, length: number): number {
   let due = from + length;
   for (let before = from; before < due;) {
@@ -116,7 +116,7 @@ export function dueAfter(faults: readonly Fault[], from: number, length: number)
   return due;
 }
 
-/** For how long at least one of these faults was at work between two moments. */
+/** The total time within an interval during which at least one of these faults was active. */
 export function timeOf(faults: readonly Fault[], from: number, to: number): number {
   let time = 0;
   let counted = from;

@@ -5,32 +5,32 @@ import { DefaultMap, Rule } from './rule.ts';
 import { dueAfter } from './stalls.ts';
 import type { Waits } from './waits.ts';
 
-/** From when until when a lock that somebody wanted was held by nobody. */
+/** An interval in which a lock had waiters but no holder. */
 export interface Standstill {
   readonly lock: string;
   readonly at: number;
   readonly until: number;
 }
 
-/** Shorter ones are those of every handover, and are not kept. */
+/** Shorter gaps occur in every normal handover, and are not recorded. */
 const LEAST_MS = 1;
 
 class OfLock {
-  /** Until when it was held by those whose holds are over. */
+  /** The latest end of any finished hold. */
   heldUntil = 0;
-  /** When a hold ended in order for the last time. */
+  /** The time of the latest normal release. */
   releasedAt = 0;
   readonly open = new Set<Claim>();
 }
 
 /**
- * Measures for how long locks stand still: what a fault, or an update of the servers, costs those who wait. In a calm each
- * lock must be granted soon. Whoever wants all permits of a semaphore is passed by nobody, so one that were never given back
- * would stop all.
+ * Measures how long locks have waiters but no holder, which is the cost of a fault or a server update. In a calm
+ * period, every lock must be granted within the recovery limit. This also detects leaked permits: a waiter for all
+ * permits of a semaphore cannot be overtaken, so one leaked permit would block every later waiter.
  */
 export class Standstills extends Rule {
   readonly found: Standstill[] = [];
-  /** The longest in a calm, from the end of the storm before it: milliseconds. */
+  /** The longest gap in a calm period, measured from the end of the preceding storm, in milliseconds. */
   slowest = 0;
   readonly #locks = new DefaultMap<string, OfLock>(() => new OfLock());
   readonly #evidence: Evidence;
@@ -62,11 +62,11 @@ export class Standstills extends Rule {
     open.add(claim);
     if (until - at < LEAST_MS) return;
     this.found.push({ lock, at, until });
-    // The time in which the dead still counted on the lock is part of the recovery.
+    // The time in which a dead holder's claim was still valid counts as recovery time.
     this.#judge(lock, Math.max(releasedAt, wantedSince), until);
   }
 
-  /** @param from - since when somebody could have been granted the lock */
+  /** @param from - the earliest time at which a waiter could have been granted the lock */
   #judge(lock: string, from: number, grantedAt: number): void {
     const { faults, ttl } = this.#evidence;
     for (const calm of this.#calms) {
@@ -75,7 +75,7 @@ export class Standstills extends Rule {
       this.slowest = Math.max(this.slowest, took);
       if (took <= recoveryLimit(ttl)) continue;
       const dueAt = dueAfter(faults, since, recoveryLimit(ttl));
-      // Whoever began to wait too late for this calm is judged in the next one.
+      // If the wait began too late for this calm period, it is checked in the next one.
       if (grantedAt <= dueAt || dueAt > calm.until) continue;
       const message = `${lock} was granted to nobody for ${took.toFixed(0)} ms after all faults were over`;
       this.violate('recovery', lock, since, message);

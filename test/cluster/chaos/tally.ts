@@ -9,7 +9,7 @@ export type Mode = 'lock' | 'write' | 'read' | 'downgraded' | 'permit' | 'term';
 export interface ModeCounts {
   calls: number;
   holds: number;
-  /** Of these, how many began while another process held it, too; undefined of what is held alone. */
+  /** How many of the holds began while another process also held the lock. Undefined for exclusive modes. */
   beside?: number;
 }
 
@@ -20,7 +20,7 @@ export interface Loss {
   readonly reason: string;
 }
 
-/** Counts what calls ask for, and what comes of them. */
+/** Counts the calls by lock mode and by outcome. */
 export class Tally {
   readonly modes: Record<Mode, ModeCounts> = {
     lock: alone(),
@@ -30,15 +30,15 @@ export class Tally {
     permit: shared(),
     term: alone(),
   };
-  /** What calls ended with, when not with a hold. */
+  /** The outcomes of calls that did not acquire the lock. */
   readonly outcomes: Record<string, number> = {};
   readonly losses: Loss[] = [];
-  /** Holds that followed one of another process, and could not be beside it. */
+  /** Number of holds that followed a conflicting hold of another process. */
   handoffs = 0;
-  /** Sessions that ended as nobody needed them. */
+  /** Number of sessions that ended because they were idle. */
   rests = 0;
   longestWait = 0;
-  /** Sessions that were lost, and processes that close. */
+  /** Sessions that were lost, and processes that are closing. */
   readonly #ending = new Set<unknown>();
   readonly #holders = new Map<string, Claim>();
   readonly #open = new DefaultMap<string, Set<Claim>>(() => new Set());

@@ -5,7 +5,7 @@ import { merged, type RecordedProcess } from './merge.ts';
 const AROUND_MS = 4_000;
 const MOST_LINES = 80;
 
-/** A violation, and everything that happened around it. */
+/** Formats a violation with a timeline of the surrounding events. */
 export async function renderViolation(
   { rule, message, lock, at }: Violation,
   evidence: Pick<Evidence, 'faults'>,
@@ -15,7 +15,7 @@ export async function renderViolation(
   return [`${rule}: ${message}`, ...(await timeline(evidence, slots, lock, at))].join('\n');
 }
 
-/** What was done and seen about a lock around a moment. */
+/** Lists the history lines and faults that concern a lock around the time `at`. */
 export async function timeline(
   { faults }: Pick<Evidence, 'faults'>,
   slots: readonly (readonly RecordedProcess[])[],
@@ -43,7 +43,7 @@ export async function timeline(
   found.sort((a, b) => a.at - b.at);
   const middle = found.findIndex((line) => line.at >= at);
   const start = Math.max(0, middle - MOST_LINES / 2);
-  // A fault that began long before may be the reason.
+  // Keep all earlier faults in the output, because one of them may be the cause.
   return found
     .filter(
       ({ text }, index) =>

@@ -1,20 +1,20 @@
 import { workerOf, type Entry, type Line, type WorkerProcess } from './history.ts';
 
-/** A call that has not been answered. */
+/** A call that is still waiting. */
 export type Wait = Extract<Line, { type: 'wait' }> & { readonly from: WorkerProcess };
 
-/** The calls that wait at each moment, read in the order of time. */
+/** Tracks the waiting calls while the history entries are read in time order. */
 export class Waits {
   readonly #open = new Set<Wait>();
   readonly #latest = new Map<string, WorkerProcess>();
 
-  /** @returns the call that begins to wait, or is answered: see {@link Waits.end} */
+  /** @returns the call that this entry starts or completes; see {@link Waits.end} */
   see({ from, line }: Entry): Wait | undefined {
     const worker = workerOf(from.process);
     const before = this.#latest.get(worker);
     if (before !== from) {
       this.#latest.set(worker, from);
-      // It is dead, and waits for nothing.
+      // The worker's previous process is dead, so its calls no longer wait.
       for (const wait of this.#open) if (wait.from === before) this.#open.delete(wait);
     }
     if (line.type === 'wait') {
@@ -26,16 +26,16 @@ export class Waits {
     return [...this.#open].find((wait) => wait.from === from && wait.call === line.call);
   }
 
-  /** To be called when everybody has seen that it was answered. */
+  /** Removes a completed call. Call this after all rules have seen the entry. */
   end(wait: Wait): void {
     this.#open.delete(wait);
   }
 
-  /** Since when somebody who is alive waits for the lock; that moment itself when nobody does. */
+  /** Returns when the oldest live waiter began to wait for the lock, or `now` if there is no waiter. */
   longest(lock: string, now: number): number {
     let earliest = now;
     for (const { from, lock: wanted, how, at } of this.#open) {
-      // Who downgrades holds.
+      // A downgrading caller already holds the lock.
       if (wanted !== lock || how === 'downgrade') continue;
       if (from.killed === undefined || from.killed.at > now) earliest = Math.min(earliest, at);
     }

@@ -1,14 +1,14 @@
-/** What a call may be for. */
+/** A lock or semaphore that a call may request. */
 export type Wanted =
   | { readonly kind: 'lock' | 'read-write lock'; readonly name: string }
   | { readonly kind: 'semaphore'; readonly name: string; readonly permits: number };
 
-/** The only name whose holds that are alone are writes. */
+/** The only read-write lock. Its exclusive holds are counted as writes. */
 export const READ_WRITE_LOCK = 'catalogue';
 
 /**
- * How often each is chosen: one lock that all want, some that few want, and one whose Lease has another name;
- * one that some read and some write, and permits of a few.
+ * The locks with their weights: one highly contended lock, several less contended ones (one with a name that is not a
+ * valid Lease name), a read-write lock and a semaphore.
  */
 export const WANTED: readonly (readonly [Wanted, number])[] = [
   [{ kind: 'lock', name: 'hot' }, 6],

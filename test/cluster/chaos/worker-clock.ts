@@ -1,18 +1,18 @@
 import os from 'node:os';
 import { syncBuiltinESMExports } from 'node:module';
 
-/** What is wrong with the clocks of a worker's machine. */
+/** The simulated drift and offset of a worker's clocks. */
 export interface ClockSettings {
-  /** How fast they run: 1.02 gains 20 ms a second. */
+  /** The clock rate: 1.02 gains 20 ms per second. */
   readonly rate: number;
-  /** What the wall clock is ahead, in milliseconds. */
+  /** How far the wall clock is ahead, in milliseconds. */
   readonly offset: number;
 }
 
 /**
- * Gives this process the clocks of another machine: all that the library reads runs at another rate,
- * as of another oscillator, and the wall clock says another time. `process.hrtime` stays true, for the
- * history. (A preloaded libfaketime can do one of the two only, and takes the true clock away.)
+ * Simulates the clocks of another machine in this process: all clocks that the library reads run at a different rate,
+ * and the wall clock has an offset. `process.hrtime` stays accurate, for the history. (libfaketime can simulate only
+ * the rate or the offset, and leaves no accurate clock.)
  */
 export class WorkerClock {
   readonly #rate: number;
@@ -26,7 +26,7 @@ export class WorkerClock {
     this.#scaleTimers();
   }
 
-  /** True milliseconds that pass while this clock counts so many. */
+  /** Converts a duration on this clock to real milliseconds. */
   trueLength(milliseconds: number): number {
     return milliseconds / this.#rate;
   }

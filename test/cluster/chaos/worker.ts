@@ -10,9 +10,11 @@ import { WANTED, type Wanted } from './wanted.ts';
 type Locks = Pick<Leasehold, 'lock' | 'readWriteLock' | 'semaphore'>;
 
 const LONGEST_HOLD_MS = 3_000;
-/** Lock servers are so fast that workers who rest as little as others would leave no processor time for the API server. */
+/**
+ * Workers sleep this many times longer with lock servers, which are so fast that the API server would get no CPU time.
+ */
 const SERVED_REST = 8;
-/** A worker keeps a lock of its own for so long, that nobody else wants. */
+/** Maximum time for which a worker holds its private, uncontended lock. */
 const KEEP_MS = 20_000;
 const BREAK_MS = 2_500;
 const BREAK_EVERY_MS = 10_000;
@@ -20,10 +22,10 @@ const READS = 0.6;
 const DOWNGRADES = 0.3;
 const READING: Company = { mode: 'shared' };
 
-/** A lock, or so many permits of a semaphore. */
+/** A lock, or a fixed number of permits of a semaphore. */
 interface Grantor {
   readonly name: string;
-  /** Whom a hold may be beside. */
+  /** How the hold is shared with others. Undefined for an exclusive hold. */
   readonly beside?: Company;
   acquire(options?: { timeout?: number; signal?: AbortSignal }): Promise<Held>;
   tryAcquire(): Promise<Held | undefined>;
@@ -35,7 +37,7 @@ const callers = lockServers ? 3 : 4;
 const firstBreak = random.between(0, BREAK_EVERY_MS);
 const sidecar = port === undefined ? undefined : new SidecarLocks(port);
 
-/** Contends for locks and an election until told to finish, and writes down what it claims. */
+/** Competes for locks and in an election until the test stops this worker, and records every claim. */
 async function run(): Promise<void> {
   if (lockServers) divert(lockServers.routes);
   record({ type: 'begin', pid: process.pid, ttl: ttl * 1_000 });
@@ -50,7 +52,7 @@ async function run(): Promise<void> {
   end();
 }
 
-/** Shows who loses a lock that he holds for long. */
+/** Holds a private lock for long periods, to detect locks that are lost while held. */
 async function keepOwn(locks: Locks): Promise<void> {
   const lock = locks.lock(`kept by ${workerOf(settings.process)}`);
   while (!finishing.aborted) {
@@ -79,12 +81,12 @@ async function contend(locks: Locks): Promise<void> {
   }
 }
 
-/** All callers pause together now and then, so that they come back about when their session ends. */
+/** All callers pause together periodically, so that they resume at about the time their idle session ends. */
 function leftOfBreak(): number {
   return BREAK_MS - ((performance.now() + firstBreak) % BREAK_EVERY_MS);
 }
 
-/** A program cannot ask a sidecar for several permits. */
+/** The sidecar API grants only one permit per request. */
 function ofSidecar(locks: SidecarLocks, wanted: Wanted): Grantor {
   const { kind, name } = wanted;
   let [how, beside]: [string, Company?] = ['mode=write'];
@@ -102,7 +104,7 @@ function ofSidecar(locks: SidecarLocks, wanted: Wanted): Grantor {
   };
 }
 
-/** Mostly one or two; now and then up to all, beside which there is nobody. */
+/** Usually requests one or two permits. Sometimes requests up to all of them, which excludes other holders. */
 function permitsOf(locks: Locks, name: string, limit: number): Grantor {
   const semaphore = locks.semaphore(name, { permits: limit });
   const most = random.chance(0.3) ? limit : 2;
@@ -124,7 +126,7 @@ function readerOf({ read }: ReadWriteLock): Grantor {
   };
 }
 
-/** One call and, when it is granted, one hold. */
+/** Makes one call and, if the lock is granted, holds and releases it. */
 async function use(grantor: Grantor, toDowngrade?: ReadWriteLock): Promise<void> {
   const { name: lock, beside } = grantor;
   const { how, grant } = wayTo(grantor);
@@ -134,7 +136,7 @@ async function use(grantor: Grantor, toDowngrade?: ReadWriteLock): Promise<void>
   await keep(call, held, durationOf(beside !== undefined));
   const isDowngraded = toDowngrade !== undefined && random.chance(DOWNGRADES);
   if (isDowngraded) {
-    // The hold is over with the call; what comes of it may be beside other readers.
+    // The exclusive claim ends when `downgrade` is called. The resulting hold may overlap other readers.
     const downgrading = (): Promise<void> => downgrade(toDowngrade, held);
     await release(call, downgrading);
   } else await release(call, () => held.release());
@@ -191,7 +193,7 @@ async function campaign(election: Election, timeout: number | undefined): Promis
   );
 }
 
-/** Nobody waits for whoever may have others beside it: it stays, so that there are some. */
+/** Picks how long to hold a lock. Shared holds last longer, so that they actually overlap. */
 function durationOf(isBeside: boolean): number {
   if (finishing.aborted) return 0;
   if (random.chance(0.02)) return random.between(LONG_HOLD_MS, 1_200);

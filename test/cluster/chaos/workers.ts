@@ -13,35 +13,35 @@ import { timeOf, type StallWatch } from './stalls.ts';
 import type { ClockSettings } from './worker-clock.ts';
 import type { FromWorker, ToWorker, WorkerSettings } from './self.ts';
 
-/** What all workers of a run share. */
+/** The settings that all workers of a run share. */
 export interface Workload {
   readonly namespace: string;
   readonly directory: string;
   readonly seed: number;
-  /** Is told when a worker stood still. */
+  /** Receives the stalls that workers report. */
   readonly watch: StallWatch;
-  /** Where the locks are if not in Leases: the name of lock servers, and all ports that they may have. */
+  /** Set if the locks are on lock servers instead of in Leases: the service name, and all ports of the servers. */
   readonly lockServers?: { readonly name: string; readonly ports: readonly number[] } | undefined;
 }
 
-/** What is a worker's own. */
+/** The settings of an individual worker. */
 export interface WorkerTraits {
   readonly name: string;
-  /** Seconds. */
+  /** The session TTL, in seconds. */
   readonly ttl: number;
   /** Whether it runs under `leasehold run`. */
   readonly supervised: boolean;
   readonly clock: ClockSettings;
   /** The ports of the API servers to which it connects. */
   readonly servers: readonly number[];
-  /** The port of the sidecar by which it locks; of a sidecar, its own. */
+  /** For a worker, the port of its sidecar. For a sidecar, the port to listen on. */
   readonly sidecar?: number | undefined;
 }
 
 interface Start {
   readonly history: string;
   readonly child: Child<FromWorker, ToWorker>;
-  /** How many locks it holds for long. */
+  /** The number of long holds that the process currently has. */
   holds: number;
   killed?: Killed;
 }
@@ -50,18 +50,18 @@ const CLI = join(import.meta.dirname, '../../../src/cli/main.ts');
 const WORKER = join(import.meta.dirname, 'worker.ts');
 const SIDECAR = join(import.meta.dirname, 'sidecar.ts');
 
-/** A worker, or the sidecar of one, behind proxies of its own: one process at a time, started again when killed. */
+/** A worker or a sidecar with its own fault proxies. It has one process at a time, and is restarted after a kill. */
 export class WorkerSlot {
   readonly traits: WorkerTraits;
   readonly proxy: FaultProxy;
-  /** To the lock servers, in the order of their ports. */
+  /** The proxies to the lock servers, in the order of their ports. */
   readonly routes: readonly FaultProxy[];
   readonly #workload: Workload;
   readonly #kubeconfig: string;
-  /** The worker whose sidecar it is. */
+  /** If this is a sidecar, the worker that uses it. */
   readonly #program: WorkerSlot | undefined;
   readonly #starts: Start[] = [];
-  /** Whether a fault is at work on this worker's process. */
+  /** Whether a fault is active on this worker's process. */
   disturbed = false;
 
   private constructor(
@@ -79,7 +79,7 @@ export class WorkerSlot {
     this.#program = program;
   }
 
-  /** @param program - the worker whose sidecar it is */
+  /** @param program - for a sidecar, the worker that uses it */
   static async create(
     traits: WorkerTraits,
     cluster: ClusterAccess,
@@ -92,7 +92,9 @@ export class WorkerSlot {
     return new WorkerSlot(traits, workload, link, routes, program);
   }
 
-  /** For faults: those of a sidecar hit the locks of its program. */
+  /**
+   * The name used as a fault's target. A sidecar uses its worker's name, because its faults affect that worker's locks.
+   */
   get name(): string {
     return this.#program?.name ?? this.traits.name;
   }
@@ -138,7 +140,7 @@ export class WorkerSlot {
     return this.#starts.at(-1)?.child;
   }
 
-  /** When the process itself runs, or has ended. */
+  /** Resolves when the worker process, not just its supervisor, is running or has exited. */
   async started(): Promise<void> {
     await this.#child?.ready;
   }
@@ -147,7 +149,7 @@ export class WorkerSlot {
     return this.#child?.running ?? false;
   }
 
-  /** Whether it holds a lock now, for long enough to be hit. */
+  /** Whether the worker currently has a hold that lasts long enough for a fault to hit it. */
   get holds(): boolean {
     if (this.#program) return this.running && this.#program.holds;
     return this.running && (this.#starts.at(-1)?.holds ?? 0) > 0;
@@ -157,7 +159,7 @@ export class WorkerSlot {
     return this.#child?.name ?? this.name;
   }
 
-  /** By SIGKILL, and its supervisor with it if told. Resolves when both are gone. */
+  /** Sends SIGKILL to the process, and optionally to its supervisor. Resolves when both have exited. */
   async kill(withSupervisor: boolean): Promise<void> {
     const start = this.#starts.at(-1);
     await start?.child.ready;
@@ -170,7 +172,7 @@ export class WorkerSlot {
     await start.child.died;
   }
 
-  /** Whether there was a process to freeze. */
+  /** Returns false if there was no process to freeze. */
   async freeze(): Promise<boolean> {
     await this.started();
     return this.#child?.freeze() ?? false;
@@ -186,13 +188,13 @@ export class WorkerSlot {
     this.#child?.tell({ type: 'jump', milliseconds: Math.round(milliseconds) });
   }
 
-  /** Asks the process to finish its calls and to close; resolves when it is gone. */
+  /** Asks the process to finish its calls and close. Resolves when it has exited. */
   async finish(): Promise<void> {
     this.#child?.tell({ type: 'finish' });
     await this.#child?.died;
   }
 
-  /** What went wrong with a process that was not killed. */
+  /** Describes the process failures that the test did not cause. */
   async crashes(): Promise<string[]> {
     const found: string[] = [];
     for (const { child, killed } of this.#starts) {
@@ -212,7 +214,7 @@ export class WorkerSlot {
     }));
   }
 
-  /** Ends the process, if it runs, and the links. */
+  /** Kills the process if it is running, and closes the proxies. */
   async close(): Promise<void> {
     await this.kill(true);
     this.proxy.close();
@@ -220,14 +222,14 @@ export class WorkerSlot {
   }
 }
 
-/** A way to API servers that faults can hurt. */
+/** A connection to the API servers through a fault proxy. */
 export interface Link {
   readonly proxy: FaultProxy;
-  /** Leads through the proxy. */
+  /** Path of a kubeconfig that points at the proxy. */
   readonly kubeconfig: string;
 }
 
-/** @param ports - of the API servers */
+/** @param ports - the ports of the API servers */
 export async function linkTo(
   cluster: ClusterAccess,
   { directory, namespace }: Pick<Workload, 'directory' | 'namespace'>,
@@ -242,13 +244,13 @@ export async function linkTo(
   return { proxy, kubeconfig };
 }
 
-/** Longer than any orderly end may take where all can run: whoever is not done by then hangs. */
+/** A worker that has not shut down after this time, excluding stalls, is considered hung. */
 const FINISH_MS = 45_000;
 
 /**
- * Lets all workers end in order, and waits no longer than that may take.
+ * Shuts all workers down gracefully, with a timeout.
  *
- * @returns what went wrong with them, now and before
+ * @returns a description of each crash during the run and of each hung worker
  */
 export async function endWorkers(
   workers: readonly WorkerSlot[],

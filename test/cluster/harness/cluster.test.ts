@@ -4,13 +4,13 @@ import { Program, eventually } from '../../../harness/process/program.ts';
 import { ClusterUnavailableError } from '../../../harness/cluster/errors.ts';
 import { startCluster } from '../../../harness/cluster/server.ts';
 
-test('missing binaries are told from a broken cluster', async () => {
+test('startCluster throws ClusterUnavailableError if the binaries are missing', async () => {
   vi.stubEnv('KUBEBUILDER_ASSETS', '/nonexistent');
   await expect(startCluster()).rejects.toBeInstanceOf(ClusterUnavailableError);
   vi.unstubAllEnvs();
 });
 
-test('stop leaves no process and no file', async () => {
+test('stopping a cluster leaves no processes or files behind', async () => {
   const other = await startCluster();
   expect(processesOf(other.directory).length).toBeGreaterThanOrEqual(2);
   await other.stop();
@@ -18,7 +18,7 @@ test('stop leaves no process and no file', async () => {
   expect(existsSync(other.directory)).toBe(false);
 });
 
-test('a cluster dies with the process that started it, however that dies', async () => {
+test('a cluster stops and is cleaned up when its parent process is killed with SIGKILL', async () => {
   const cli = Program.spawn(process.execPath, ['harness/cluster/cli.ts'], {});
   const [, directory = ''] = await cli.printed(/logs are in ([^;]+);/);
   expect(processesOf(directory).length).toBeGreaterThanOrEqual(2);

@@ -72,7 +72,7 @@ async function calls(prefix: string): Promise<string[]> {
   return lines.filter((line) => line.startsWith(prefix));
 }
 
-test('creates one node, reuses it, and deletes it', async () => {
+test('npm run kind creates a single-node cluster, reuses it, and deletes it', async () => {
   await succeed(KIND_SCRIPT);
   await rm(kubeconfig);
   await succeed(KIND_SCRIPT);

@@ -20,14 +20,14 @@ import {
 } from './protocol.ts';
 import { takeSample } from './sample.ts';
 
-/** A watch of a lock lingers for 5 s after its last use. */
+/** Idle time before each sample. A lock's watch stays open for 5 s after its last use. */
 const REST_MS = 6_000;
-/** In a run that is shorter than so many of them, a sample comes sooner. */
+/** Working time between two samples. It is shortened if the run would otherwise have too few samples. */
 const BETWEEN_MS = 24_000;
 const LEAST_SAMPLES = 10;
-/** A connection that nobody uses is dropped after 55 s, but only if nobody is there to use it. */
+/** Maximum wait for resources to be freed after `close`. An idle connection is only dropped after 55 s. */
 const LONGEST_END_MS = 90_000;
-/** What an application may meet while its API server comes and goes. */
+/** The errors that an application may get while the API server is unreliable. */
 const EXPECTED: readonly LeaseholdErrorCode[] = ['LOST', 'TIMEOUT', 'ABORTED', 'API_UNREACHABLE'];
 
 const { kubeconfig, milliseconds } = settingsOfChild() as ClientSettings;
@@ -37,13 +37,13 @@ const startedAt = performance.now();
 const elapsed = (): number => performance.now() - startedAt;
 const events: Record<string, number> = {};
 const counts: Record<string, number> = {};
-/** Sessions of short-lived clients that said that they could not delete them. */
+/** Sessions that short-lived clients reported they could not delete. */
 const unwritten: string[] = [];
-/** Given to every call that takes one, as an application does with that of its shutdown. */
+/** Passed to every call that accepts a signal, like an application's shutdown signal. */
 const shared = new AbortController().signal;
 const graves = new Map<string, () => void>();
 process.on('message', ({ buried }: Buried) => graves.get(buried)?.());
-// The channel to the parent counts from the next turn on, and the output from its first use.
+// Take the baseline later: the IPC channel is an active resource only from the next tick, and stdio from its first use.
 await sleep(process.stdout.writableLength + process.stderr.writableLength);
 const before = process.getActiveResourcesInfo();
 
@@ -57,7 +57,7 @@ const leasehold = await connect({
 });
 let names = 0;
 
-/** Everything that an application does with a client: something to be done again and again, each so many milliseconds. */
+/** The workloads, which cover the client's features. Each is repeated at its interval, in milliseconds. */
 const strands: readonly (readonly [every: number, work: () => Promise<void>])[] = [
   [500, useFree],
   [500, contend],
@@ -73,7 +73,7 @@ const strands: readonly (readonly [every: number, work: () => Promise<void>])[] 
   [15_000, inherit],
 ];
 
-/** A name that was never used before: nothing of it may stay. */
+/** Uses lock names that were never used before, to check that no state is retained per name. */
 async function useFree(): Promise<void> {
   for (let times = 0; times < 3; times += 1) {
     const lock = leasehold.lock(newName('free'));
@@ -138,7 +138,7 @@ async function observe(): Promise<void> {
   });
 }
 
-/** More waits at a time than there are connections for watches: the rest share some. */
+/** Waits for more locks than there are watch connections, so that some waits share a watch. */
 async function waitInARow(): Promise<void> {
   const controller = new AbortController();
   const { signal } = controller;
@@ -150,7 +150,7 @@ async function waitInARow(): Promise<void> {
   await Promise.all(waits);
 }
 
-/** A client of its own, from the kubeconfig to the end. */
+/** Runs the whole lifecycle of a new client, from loading the kubeconfig to `close`. */
 async function connectAnew(): Promise<void> {
   await count('connect', async () => {
     const own = await connect({
@@ -162,7 +162,7 @@ async function connectAnew(): Promise<void> {
         if (event.type === 'session-ended' && !event.deleted) unwritten.push(event.session);
       },
     });
-    // Left to `close`.
+    // These calls are left open for `close` to clean up.
     const left = [
       hold(own.lock(BLOCKED), {}),
       own.election(ELECTION, ELECTION_TIMES).run(() => undefined),
@@ -176,7 +176,7 @@ async function connectAnew(): Promise<void> {
   });
 }
 
-/** The lock of a process that has died. */
+/** Takes over the lock of a dead process. */
 async function inherit(): Promise<void> {
   const lock = newName('dead');
   await new Promise<void>((resolve) => {
@@ -187,7 +187,7 @@ async function inherit(): Promise<void> {
   await count('inherit', () => hold(leasehold.lock(lock), { timeout: 60_000 }));
 }
 
-/** Throws what nobody should ever see. */
+/** Runs and counts an operation. Rethrows only unexpected errors. */
 async function count(kind: string, operation: () => Promise<unknown>): Promise<void> {
   try {
     await operation();
@@ -212,14 +212,16 @@ function between(least: number, most: number): number {
 }
 
 function ignore(): void {
-  // A logger that costs nothing.
+  // Discard the message.
 }
 
 function tell(message: FromClient): void {
   process.send?.(message);
 }
 
-/** Begins the work on each beat until then, so that the load is the same however fast the machine is. */
+/**
+ * Repeats the work at a fixed interval until the given time, so that the load does not depend on the machine's speed.
+ */
 async function repeat(every: number, work: () => Promise<void>, until: number): Promise<void> {
   while (elapsed() < until) {
     await work();
@@ -227,7 +229,7 @@ async function repeat(every: number, work: () => Promise<void>, until: number): 
   }
 }
 
-/** What keeps this process alive and did not before. */
+/** Returns the resources that keep this process alive and were not active at the start. */
 function leftOver(): string[] {
   const rest = [...before];
   return process.getActiveResourcesInfo().filter((name) => {
@@ -241,7 +243,7 @@ let operations = 0;
 while (elapsed() < milliseconds) {
   const from = elapsed();
   const length = Math.min(BETWEEN_MS, milliseconds / LEAST_SAMPLES, milliseconds - from);
-  // What throws ends the process, and with it the run.
+  // An unexpected error ends the process, and with it the run.
   await Promise.all(strands.map(([every, work]) => repeat(every, work, from + length)));
   await sleep(REST_MS);
   const done = Object.values(counts).reduce((total, times) => total + times, 0);

@@ -3,20 +3,20 @@ import { connect } from '../../../src/index.ts';
 import { ELECTION, ELECTION_TIMES } from './protocol.ts';
 
 /**
- * A process that leaves everything to `close()`: prints as JSON what is active before it connects, while
- * it works, and after `close()`. It must then end by itself, and does not say `process.exit()`.
+ * A process that relies on `close()` for all cleanup. It prints as JSON the active resources before it connects, while
+ * it works, and after `close()`. It must then exit by itself, without `process.exit()`.
  */
 const kubeconfig = process.env.KUBECONFIG ?? '';
 const taken = process.env.TAKEN ?? '';
 
-/** Of the output it is not known when it begins to count. */
+/** Ignores stdio and file requests, because the time at which they become active is unpredictable. */
 function active(): string[] {
   return process.getActiveResourcesInfo().filter((name) => !/^(Pipe|TTY|FSReq)/.test(name));
 }
 
 const before = active();
 const leasehold = await connect({ kubeconfig, identity: 'closing', releaseOnSigterm: true });
-// Held, waited for by a watch, waited for among its own, led, stood for, observed, tried.
+// Use every feature: hold, wait with a watch, wait behind a local holder, lead, campaign, observe and try.
 await leasehold.lock('held').acquire();
 const refused = [leasehold.lock('held').acquire(), leasehold.lock(taken).acquire()];
 const row = Array.from({ length: 20 }, (_, index) =>
@@ -28,7 +28,7 @@ const observing = leasehold.election(ELECTION, ELECTION_TIMES).observe();
 await observing.next();
 const next = observing.next();
 await leasehold.lock(taken).tryAcquire();
-// Timers that are set late: of a hold that lasts.
+// Wait for the timers that only start once a lock has been held for a while.
 await sleep(1_200);
 const during = active();
 const all = Promise.allSettled([...refused, ...row, standing, next]);

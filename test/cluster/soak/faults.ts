@@ -6,13 +6,13 @@ import type { ApiServer } from '../../../src/testing/index.ts';
 const PATH = '/apis/coordination.k8s.io/v1/namespaces/default/leases';
 const LONGEST_STALL_MS = 6_000;
 
-/** What happens to the client meanwhile, so that all ways of coming back are gone often. */
+/** Injects faults during the run, so that every recovery path of the client is exercised often. */
 export class Faults {
   readonly counts: Record<string, number> = {};
   readonly #server: ApiServer;
   readonly #token: string;
 
-  /** @param token - the client's */
+  /** @param token - the token of the client under test */
   constructor(server: ApiServer, token: string) {
     this.#server = server;
     this.#token = token;
@@ -28,7 +28,7 @@ export class Faults {
     }
   }
 
-  /** A lock whose holder has died: its session is not renewed again. */
+  /** Creates a lock whose holder is dead: its session is never renewed. */
   bury(lock: string): void {
     const session = `dead-${lock}`;
     const now = microTime(Date.now());
@@ -71,7 +71,7 @@ export class Faults {
     return Promise.resolve();
   };
 
-  /** Blanks the sessions of the client, as somebody who takes it for dead would. */
+  /** Revokes the client's sessions, as another client would after they expire. */
   readonly #revoke = (): Promise<void> => {
     this.#count('session revoked');
     const { items } = this.#request(

@@ -1,12 +1,12 @@
 import type { Sample } from './sample.ts';
 
-/** What the client is started with. */
+/** The settings of the client process. */
 export interface ClientSettings {
   readonly kubeconfig: string;
   readonly milliseconds: number;
 }
 
-/** What the client tells the run. */
+/** Messages from the client process to the test runner. */
 export type FromClient =
   | { readonly type: 'sample'; readonly sample: Sample }
   | { readonly type: 'bury'; readonly lock: string }
@@ -15,20 +15,20 @@ export type FromClient =
       readonly counts: Readonly<Record<string, number>>;
       readonly events: Readonly<Record<string, number>>;
       readonly warnings: readonly string[];
-      /** What is there after all clients have been closed, and was not before the first. */
+      /** Resources that are still active after all clients were closed, and were not active at the start. */
       readonly left: readonly string[];
-      /** Sessions of clients that were closed while the API server was away, and said so. */
+      /** Sessions that clients reported they could not delete, because the API server was unreachable at `close`. */
       readonly unwritten: readonly string[];
     };
 
-/** What the run tells the client: a dead process holds that lock. */
+/** Message from the test runner to the client process: a dead process now holds this lock. */
 export interface Buried {
   readonly buried: string;
 }
 
-/** Held by the rival as long as the run lasts. */
+/** A lock that the rival holds for the whole run. */
 export const BLOCKED = 'blocked';
-/** Held by the rival, too: so many. */
+/** The number of additional locks that the rival holds. */
 export const BLOCKED_ROW = 40;
 export const SHARED = 'shared';
 export const ELECTION = 'leader';

@@ -21,7 +21,7 @@ export const HEAD =
 
 const WIDTHS = HEAD.split(/ {2,}/).map((title) => Math.max(5, title.length));
 
-/** One line per sample, as they come. */
+/** Formats a sample as one line of progress output. */
 export function line(sample: Sample): string {
   const cells = [
     (sample.at / 60_000).toFixed(1),
@@ -38,7 +38,7 @@ export function line(sample: Sample): string {
   return cells.map((cell, column) => cell.padStart(WIDTHS[column] ?? 0)).join('  ');
 }
 
-/** The whole, as Markdown. */
+/** Formats the full report as Markdown. */
 export function report(result: SoakResult, commit: string): string {
   const { samples, verdicts, load, lapsed, end, faults, complaints, milliseconds } = result;
   const step = Math.max(1, Math.ceil(samples.length / ROWS));

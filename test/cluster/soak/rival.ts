@@ -3,7 +3,7 @@ import { isLeaseholdError, type Leasehold } from '../../../src/index.ts';
 import { connectToServer, type ApiServer } from '../../../src/testing/index.ts';
 import { BLOCKED, BLOCKED_ROW, ELECTION, ELECTION_TIMES, SHARED } from './protocol.ts';
 
-/** Whoever the client has to share with: another client, which holds what it waits for in vain. */
+/** A second client that competes with the client under test, and permanently holds some locks that it waits for. */
 export class Rival {
   readonly #leasehold: Leasehold;
   readonly #stop = new AbortController();
@@ -13,7 +13,7 @@ export class Rival {
     this.#leasehold = leasehold;
   }
 
-  /** Resolves when it holds what is to be blocked. */
+  /** Resolves when the rival holds all the blocked locks. */
   static async start(server: ApiServer): Promise<Rival> {
     const rival = new Rival(await connectToServer(server, { identity: 'rival' }));
     const names = Array.from({ length: BLOCKED_ROW }, (_, index) => `${BLOCKED}-${String(index)}`);
@@ -23,7 +23,7 @@ export class Rival {
       rival.#contend(),
       rival.#stand(),
     ]);
-    // Its own failure is one of the run.
+    // A failure of the rival must fail the run.
     rival.#running.catch((error: unknown) => {
       queueMicrotask(() => {
         throw error;
@@ -75,7 +75,7 @@ export class Rival {
       try {
         await work();
       } catch (error) {
-        // What it holds may be lost, if this machine stands still for long enough.
+        // The rival may lose a lock if the machine stalls for long enough.
         if (!isLeaseholdError(error, 'ABORTED') && !isLeaseholdError(error, 'LOST')) throw error;
       }
     }

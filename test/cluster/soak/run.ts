@@ -37,7 +37,7 @@ if (values.help) {
   if (values.report !== undefined) writeFileSync(values.report, text);
   for (const complaint of result.complaints) process.stderr.write(`soak: ${complaint}\n`);
   process.exitCode = result.complaints.length === 0 ? 0 : 1;
-  // The run ends by itself as well, or says what has kept it.
+  // This process must exit by itself too. If it does not, report the resources that keep it alive.
   setTimeout(() => {
     process.stderr.write(`soak: does not end: ${process.getActiveResourcesInfo().join(', ')}\n`);
     process.exit(1);

@@ -1,26 +1,26 @@
 import { getEventListeners } from 'node:events';
 import { readdirSync } from 'node:fs';
 
-/** What the process under test holds at a moment at which it has nothing to do. */
+/** The resource usage of the process under test while it is idle. */
 export interface Sample {
   /** Milliseconds since the start of the run. */
   readonly at: number;
-  /** Done so far. */
+  /** Number of operations completed so far. */
   readonly operations: number;
-  /** Done in each second of work since the sample before. */
+  /** Operations per second of working time since the previous sample. */
   readonly rate: number;
   /** Bytes of the heap after a garbage collection. */
   readonly heap: number;
-  /** Bytes outside of the heap that belong to objects in it: buffers. */
+  /** Bytes outside of the heap that belong to JavaScript objects, such as buffers. */
   readonly external: number;
-  /** Bytes of the process. */
+  /** Resident memory of the process, in bytes. */
   readonly rss: number;
   /** Open file descriptors, idle sockets included; 0 where there is no /proc. */
   readonly descriptors: number;
-  /** What keeps the process alive, less its timers. */
+  /** Number of resources that keep the process alive, excluding timers. */
   readonly handles: number;
   readonly timers: number;
-  /** On the process, and on the signal that all calls share. */
+  /** Number of listeners on `process` and on the signal that all calls share. */
   readonly listeners: number;
 }
 
@@ -33,7 +33,7 @@ export async function takeSample(
   rate: number,
   shared: AbortSignal,
 ): Promise<Sample> {
-  // A second one frees what finalizers of the first have let go.
+  // Collect several times: a later collection frees objects that finalizers have released.
   for (let round = 0; round < 3; round += 1) {
     globalThis.gc?.();
     await new Promise((resolve) => setImmediate(resolve));

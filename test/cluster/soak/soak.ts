@@ -18,19 +18,19 @@ export interface SoakResult {
   readonly samples: readonly Sample[];
   readonly verdicts: readonly Verdict[];
   readonly load: LoadVerdict;
-  /** Sessions of clients that were closed while the API server was silent, and said so. */
+  /** Number of sessions left by clients that were closed while the API server was unresponsive, and reported that. */
   readonly lapsed: number;
   readonly faults: Readonly<Record<string, number>>;
-  /** What the client told at its end; undefined if it has not come to that. */
+  /** The client's final message, or undefined if the client did not get that far. */
   readonly end: Extract<FromClient, { type: 'end' }> | undefined;
-  /** What is wrong; nothing if everything is flat and nothing is left. */
+  /** The problems found. Empty if no resource grew and nothing was left behind. */
   readonly complaints: readonly string[];
 }
 
 /**
- * What V8 compiles, and what it notes of types to do that better, grows for tens of thousands of
- * operations, and goes when it is not used: some MiB of the heap that are none of the client's. And its
- * young generation grows with the rate of operations, by 120 MiB, and stays so.
+ * V8 flags that keep the engine's own memory constant. Compiled code and type feedback grow for tens of thousands of
+ * operations and are discarded when unused, which changes the heap by several MiB. The young generation also grows with
+ * the operation rate, by 120 MiB, and does not shrink again.
  */
 const V8_AT_REST = [
   '--no-opt',
@@ -40,16 +40,16 @@ const V8_AT_REST = [
   '--invocation-count-for-feedback-allocation=1000000000',
   '--max-semi-space-size=2',
 ];
-/** It ends by itself, or not at all. */
+/** A client that has not exited this long after its final message is killed. */
 const LONGEST_EXIT_MS = 30_000;
-/** A machine that is busy takes its time for that, too. */
+/** An exit within this time counts as immediate, which allows for a busy machine. */
 const AT_ONCE_MS = 5_000;
-/** From the end of the run: what has begun has to end, and connections that nobody uses to be dropped. */
+/** Time after the end of the run for pending operations to finish and idle connections to be dropped. */
 const LONGEST_END_MS = 180_000;
-/** What the last of the client's requests may wait for is over by then. */
+/** Faults stop this long before the end, so that the client's last requests can complete. */
 const CALM_MS = 10_000;
 
-/** Lets one client do everything, on an embedded API server, beside a rival and under faults. */
+/** Runs one client with all features on an embedded API server, with a competing client and injected faults. */
 export async function soak(
   milliseconds: number,
   onSample: (sample: Sample) => void,
@@ -109,7 +109,7 @@ export async function soak(
     complaints.push('the client did not exit at once after close()');
   for (const warning of end?.warnings ?? []) complaints.push(`warning: ${warning}`);
   const stored = server.handler.store.list('leases').map((one) => asLease(one));
-  // An API server that is silent lets nobody delete a session, which is then as that of a crash.
+  // A client cannot delete its session while the API server is unresponsive. The session then expires as after a crash.
   const unwritten = end?.unwritten ?? [];
   const lapsed = stored.filter((lease) => {
     return !isBlank(lease) && unwritten.includes(lease.metadata.name);
@@ -123,10 +123,10 @@ export async function soak(
 }
 
 /**
- * Sessions that nobody has ended, and locks that name one. A lock that was granted to a session which
- * had been revoked is left to whoever wants it next; and the Lease of an election stays, and is free.
+ * Returns the leaked Leases: live sessions, locks that refer to one, and an election that still has a holder. A lock
+ * granted to a revoked session is not a leak, because the next caller cleans it up.
  *
- * @param unwritten - sessions of which a client said that it could not delete them: they lapse
+ * @param unwritten - sessions that a client reported it could not delete; they expire
  */
 function leftIn(leases: readonly Lease[], unwritten: readonly string[]): string[] {
   const sessions = leases.filter((lease) => {

@@ -1,11 +1,11 @@
 import type { Figure, Sample } from './sample.ts';
 
-/** How a figure has developed, and whether that is flat. */
+/** The trend of a metric during the run, and whether the metric stayed flat. */
 export interface Verdict {
   readonly figure: Figure;
   /** The mean of each third of the samples after the warm-up. */
   readonly thirds: readonly [number, number, number];
-  /** By how much it grew from the warm-up to the end, by the line of least squares. */
+  /** Growth from the end of the warm-up to the end of the run, by a least-squares fit. */
   readonly growth: number;
   readonly limit: number;
   readonly flat: boolean;
@@ -13,17 +13,17 @@ export interface Verdict {
 
 const MIB = 1024 * 1024;
 
-/** How much of the run does not count: code is compiled, caches and pools fill. */
+/** The fraction of the run that is ignored, while code is compiled and caches and pools fill. */
 const WARM_UP = 0.25;
 
 /**
- * What may come and go between two samples of something that does not grow. A leak of 100 bytes for
- * each operation shows after 20,000 of them.
+ * The growth that is tolerated as noise, as a fraction and as an absolute minimum. A leak of 100 bytes per operation is
+ * detected after 20,000 operations.
  */
 const LIMITS: Record<Figure, { readonly part: number; readonly least: number }> = {
   heap: { part: 0.05, least: MIB },
   external: { part: 0.1, least: MIB },
-  // The kernel gets pages back when the allocator likes.
+  // The allocator returns pages to the kernel at unpredictable times.
   rss: { part: 0.1, least: 8 * MIB },
   descriptors: { part: 0.1, least: 4 },
   handles: { part: 0, least: 2 },
@@ -31,14 +31,14 @@ const LIMITS: Record<Figure, { readonly part: number; readonly least: number }> 
   listeners: { part: 0, least: 0.5 },
 };
 
-/** Whether there was as much to do in the last third as in the first: else flat says nothing. */
+/** Whether the load was constant during the run. Otherwise flat metrics prove nothing. */
 export interface LoadVerdict {
-  /** Operations in a second, in each third of the samples after the warm-up. */
+  /** Operations per second in each third of the samples after the warm-up. */
   readonly thirds: readonly [number, number, number];
   readonly even: boolean;
 }
 
-/** The largest third by the smallest. */
+/** Maximum ratio between the highest and the lowest rate of the three thirds. */
 const MOST_UNEVEN = 1.2;
 
 export function judgeLoad(samples: readonly Sample[], duration: number): LoadVerdict {
@@ -49,7 +49,7 @@ export function judgeLoad(samples: readonly Sample[], duration: number): LoadVer
 
 const FIGURES = Object.keys(LIMITS) as Figure[];
 
-/** @param duration - of the whole run, in the unit of {@link Sample.at} */
+/** @param duration - the length of the whole run, in the unit of {@link Sample.at} */
 export function judge(samples: readonly Sample[], duration: number): Verdict[] {
   return FIGURES.map((figure) => {
     const points = counted(samples, duration).map((sample) => ({
@@ -61,7 +61,7 @@ export function judge(samples: readonly Sample[], duration: number): Verdict[] {
     const growth = slope(points) * span;
     const { part, least } = LIMITS[figure];
     const limit = Math.max(thirds[0] * part, least);
-    // A leak shows in both; an outlier at an end bends the line alone.
+    // A leak raises both the fitted line and the last third. An outlier at either end affects only the line.
     const flat = points.length >= 3 && (growth <= limit || thirds[2] - thirds[0] <= limit / 2);
     return { figure, thirds, growth, limit, flat };
   });
@@ -84,7 +84,7 @@ function mean(values: readonly number[]): number {
   return values.reduce((total, value) => total + value, 0) / Math.max(1, values.length);
 }
 
-/** Of the line of least squares. */
+/** Returns the slope of the least-squares line. */
 function slope(points: readonly { readonly x: number; readonly y: number }[]): number {
   const x = mean(points.map((point) => point.x));
   const y = mean(points.map((point) => point.y));

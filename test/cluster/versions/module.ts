@@ -9,8 +9,8 @@ export interface GoModule {
 }
 
 /**
- * Writes into `directory` a Go module that can build a program of another one, with the same versions of
- * everything that it was released with. Go checks what it downloads by its checksum database.
+ * Writes a Go module into `directory` that builds a program of another module, with the same dependency versions as its
+ * release. Go verifies the downloads against its checksum database.
  */
 export async function writeModule(
   directory: string,
@@ -24,22 +24,21 @@ export async function writeModule(
   };
   const text = moduleFor(await readFile(GoMod, 'utf8'), module);
   await writeFile(join(directory, 'go.mod'), text);
-  // Adds the checksums of all that the program is built of.
+  // Adds the checksums of all dependencies of the program.
   await go(directory, 'get', `${program}@v${module.version}`);
 }
 
 /**
- * The module proxy does not serve these modules of this release. Go needs their go.mod, but kube-apiserver contains none
- * of them (`go version -m kube-apiserver` lists what it contains), so those of an earlier patch release will do.
+ * The module proxy does not serve these modules for this release. Go needs their go.mod, but kube-apiserver links none
+ * of them (see `go version -m kube-apiserver`), so an earlier patch release works.
  */
 const NOT_SERVED =
   /(k8s\.io\/(?:endpointslice|kube-controller-manager|kube-proxy|kube-scheduler)) v0\.31\.14/g;
 
 /**
- * The go.mod of a module that requires `module`, made of its own. Go obeys `replace`, `go` and `godebug` in
- * the main module only, so they are copied. What was replaced by a directory of its repository is had as
- * it was published from there, but for the samples of Kubernetes, which no program is built of and the proxy
- * has not all of.
+ * Derives the go.mod of a module that requires `module` from that module's own go.mod. Go honors `replace`, `go` and
+ * `godebug` only in the main module, so they are copied. Replacements by local directories become the published
+ * modules. The Kubernetes sample modules are dropped: no program needs them, and the proxy lacks some.
  */
 function moduleFor(goMod: string, { path, version }: GoModule): string {
   const staging = version.replace(/^1\./, 'v0.');
