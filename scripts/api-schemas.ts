@@ -1,9 +1,9 @@
 /**
- * Writes `src/testing/api-server/schemas.json`: what the embedded API server knows of the objects that
- * it serves. It is taken from the OpenAPI of the kube-apiserver of `harness/cluster`, without descriptions,
- * and the numbers of fields in protobuf from the Go modules that this was built from.
+ * Writes `src/testing/api-server/schemas.json`, the schemas of the objects that the embedded API server serves. They
+ * come from the OpenAPI documents of the kube-apiserver in `harness/cluster`, without descriptions. The protobuf field
+ * numbers come from the Go modules of that build.
  *
- *     node scripts/api-schemas.ts
+ * Run it with `node scripts/api-schemas.ts`.
  */
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -47,8 +47,8 @@ type Message = ReadonlyMap<string, Field>;
 const packages = new Map<string, Map<string, Message>>();
 
 /**
- * Where each field of a message is, from the module's generated.proto: its number, and that of the
- * message around it where Go embeds one struct in another.
+ * Looks up the protobuf number of each field in the module's generated.proto. If Go embeds the field's struct in
+ * another struct, the result also has the number of the embedding field.
  */
 function places(definition: string): (name: string) => Json {
   const [, root = '', path = '', message = ''] =
@@ -56,7 +56,7 @@ function places(definition: string): (name: string) => Json {
   const messages = messagesOf(root, path.replaceAll('.', '/'));
   const own = messages.get(message) ?? new Map<string, Field>();
   return (name) => {
-    // `uid` is `uID` in some.
+    // Compare in lower case, because some messages spell `uid` as `uID`.
     const key = name.toLowerCase();
     const field = own.get(key);
     if (field) return { number: field.number };
@@ -107,7 +107,7 @@ function converted(schema: Json, placeOf: (name: string) => Json = () => ({})): 
     result.additionalProperties = converted(schema.additionalProperties as Json);
   }
   if (schema.properties) {
-    // By number they stand in the order in which Go writes them; the type has none.
+    // Sort by field number, which is the order in which Go serializes. `kind` and `apiVersion` have no number.
     const first = ['apiVersion', 'kind'];
     const rank = (name: string): number => {
       const { number, embeddedIn } = placeOf(name);

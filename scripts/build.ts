@@ -1,6 +1,6 @@
 /**
- * Builds the package into `dist`, or into the directory given: library and commands in CommonJS, which every loader,
- * bundler and test runner reads, together with the packages that they use.
+ * Builds the package into `dist`, or into the given directory. The library and the commands are bundled with their
+ * dependencies as CommonJS, which every loader, bundler and test runner supports.
  */
 import {
   chmodSync,
@@ -25,7 +25,7 @@ interface Manifest {
 }
 
 const target = process.argv[2] ?? 'dist';
-/** Programs can use the last build until this one is complete. */
+/** Build in a separate directory, so that programs can use the previous build until this one is complete. */
 const directory = `${target}.building`;
 const library = {
   index: 'src/index.ts',
@@ -42,8 +42,8 @@ const commands = {
 };
 
 /**
- * The folders of `src` that get a file of their own, each after those that it imports. An application keeps the memory that
- * V8 needs to parse the largest file: 1.5 MiB less than with one file for all.
+ * The folders of `src` that get their own output file, in dependency order. An application retains the memory that V8
+ * needed to parse the largest file, so splitting saves 1.5 MiB compared with a single file.
  */
 const parts = [
   'util',
@@ -69,7 +69,9 @@ const CLIENT_NODE = '@kubernetes/client-node';
 
 const isNest = (id: string): boolean => id.startsWith('@nestjs/');
 
-/** Only the HTTP client of Kubernetes' library uses it, and leasehold has its own. */
+/**
+ * Stubs out undici. Only the HTTP client of @kubernetes/client-node needs it, and leasehold does not use that client.
+ */
 const withoutUndici: Plugin = {
   name: 'without-undici',
   resolveId: (id) => (id === 'undici' ? id : undefined),
@@ -77,7 +79,10 @@ const withoutUndici: Plugin = {
     id === 'undici' ? 'export const Agent = 0, ProxyAgent = 0, fetch = 0;' : undefined,
 };
 
-/** ES modules that esbuild makes have no `require`, and fail when a bundled package calls it. */
+/**
+ * Replaces `require` of built-in modules. If users bundle leasehold into an ES module with esbuild, `require` is
+ * missing.
+ */
 const withoutRequire: Plugin = {
   name: 'without-require',
   renderChunk: (code) =>
@@ -95,12 +100,13 @@ async function bundle(
     input,
     plugins: [withoutUndici, withoutRequire],
     platform: 'node',
-    // Spans, metrics and decorators go to the application's own copy. `prom-client` fails without one of its own.
+    // Spans, metrics and decorators must use the application's copy of these packages. `prom-client` needs a bundled
+    // copy.
     external: (id, importer) =>
       isNest(id) || (id === '@opentelemetry/api' && importer?.includes('prom-client') !== true),
     transform: { target: 'node22' },
     treeshake: { moduleSideEffects: (id) => !id.includes('node_modules') },
-    // `withoutRequire` keeps all lines where they are.
+    // `withoutRequire` does not move any lines, so the source maps stay correct.
     checks: { sourcemapBroken: false },
   });
   const { output } = await build.write({
@@ -111,7 +117,7 @@ async function bundle(
     minifyInternalExports: false,
     sourcemap: true,
     sourcemapExcludeSources: true,
-    // Beside the programs that they start, such as `supervise.js`.
+    // Put chunks in the same directory as the programs that they spawn, such as `supervise.js`.
     chunkFileNames: '[name].js',
     codeSplitting: { groups },
   });
@@ -147,8 +153,8 @@ async function declare(): Promise<void> {
 }
 
 /**
- * An ES module that imports CommonJS gets all exports as its default. So this module has the class as the default, as
- * that of redlock has.
+ * An ES module that imports CommonJS gets the whole exports object as the default export. This wrapper makes the class
+ * the default export instead, as in the redlock package.
  */
 function exportDefault(): void {
   const text = "export * from './index.js';\nexport { Redlock as default } from './index.js';\n";
@@ -161,13 +167,13 @@ function manifestIn(folder: string): Manifest {
   return JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as Manifest;
 }
 
-/** The lines by which a file can be told from others. */
+/** Returns the lines that are long enough to identify a file. */
 function longLines(file: string): string[] {
   const lines = readFileSync(file, 'utf8').split('\n');
   return lines.map((line) => line.trim()).filter((line) => line.length > 30);
 }
 
-/** The packages whose code is inside of these files of another one, as `jsep` is in `jsonpath-plus`. */
+/** Finds the dependencies whose code is inlined into a package's files, as `jsep` is in `jsonpath-plus`. */
 function copiedInto(folder: string, files: readonly string[]): string[] {
   const lines = new Set(files.flatMap(longLines));
   return Object.keys(manifestIn(folder).dependencies ?? {})
@@ -181,8 +187,7 @@ function copiedInto(folder: string, files: readonly string[]): string[] {
 }
 
 /**
- * Writes the licences of the packages that are bundled, and of those that these have bundled themselves, and the list of
- * them that scanners read.
+ * Writes the licences of all bundled packages, including those that they inline themselves, and an SBOM for scanners.
  */
 function credit(chunks: readonly OutputChunk[]): void {
   const files = [...new Set(chunks.flatMap(({ moduleIds }) => moduleIds))];
@@ -224,7 +229,8 @@ const chunks = [
 exportDefault();
 credit(chunks);
 writeFileSync(join(directory, 'package.json'), '{ "type": "commonjs" }\n');
-// npm does it for packages that it installs; `npx leasehold` in this folder runs the file itself.
+// npm makes the commands executable only in installed packages. `npx leasehold` in this checkout runs the file
+// directly.
 for (const name of ['main', 'kubectl-plugin', 'kubectl-complete']) {
   chmodSync(join(directory, `cli/${name}.js`), 0o755);
 }

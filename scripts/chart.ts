@@ -1,8 +1,8 @@
 /**
- * Writes what is made of the chart: the table of values in its README, the descriptions in its schema, and
- * `deploy/`; and into the chart a copy of `deploy/guard`, as Helm reads nothing outside of it.
+ * Generates the files that derive from the chart: the table of values in its README, the descriptions in its schema,
+ * and `deploy/`. Also copies `deploy/guard` into the chart, because Helm cannot read files outside of a chart.
  *
- *     npm run chart
+ * Run it with `npm run chart`.
  */
 import { readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -1,7 +1,6 @@
 /**
- * Checks that what the docs point to is there: files and headings that they link to, paths, scripts of
- * npm and modules that they name, and the pages of docs/ that code names. Also checks that the index
- * links to every page of docs/.
+ * Checks that everything the docs refer to exists: linked files and headings, paths, npm scripts and modules. Also
+ * checks the docs/ pages that source code mentions, and that the index links to every page of docs/.
  */
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
@@ -22,7 +21,7 @@ const { scripts, files } = JSON.parse(readFileSync('package.json', 'utf8')) as {
   scripts: Record<string, string>;
   files: string[];
 };
-/** A reader of the package has only these. npm adds the first two. */
+/** The files in the npm package, which are the only valid link targets for its pages. npm always adds the first two. */
 const packed = new Set(
   globSync(['README.md', 'LICENSE', ...files.flatMap((pattern) => [pattern, `${pattern}/**`])]),
 );
@@ -45,13 +44,13 @@ for (const [page, text] of texts) {
       check(page, `the heading ${target}`, anchors.get(file)?.has(anchor) ?? false);
     }
   }
-  // Such as `test/cluster/guard`, in text and in commands.
+  // Check repository paths such as `test/cluster/guard`, in text and in commands.
   for (const [path] of text.matchAll(
     /(?<![\w./-])(src|test|harness|bench|scripts|docs|examples)\/[\w./-]*\w/g,
   )) {
     check(page, path, existsSync(path));
   }
-  // Such as [`formats/settle`]: where it is in src/.
+  // Check module references such as [`formats/settle`], which are relative to src/.
   for (const [, modules = ''] of text.matchAll(/\[(`[a-z/-]+`(?:, `[a-z/-]+`)*)\](?!\()/g)) {
     for (const [, name = ''] of modules.matchAll(/`([^`]+)`/g)) {
       const path = join('src', name);

@@ -1,7 +1,6 @@
 /**
- * Type-checks every example that users may copy: the `ts` blocks of README.md and docs/, and those
- * of the TSDoc of src/. A block that imports nothing finds `leasehold` and the work of
- * scripts/examples.d.ts at hand.
+ * Type-checks every example that users may copy: the `ts` blocks in README.md, docs/ and the TSDoc of src/. A block can
+ * use `leasehold` and the other globals of scripts/examples.d.ts without importing them.
  */
 import { spawnSync } from 'node:child_process';
 import { globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -12,13 +11,13 @@ rmSync(directory, { recursive: true, force: true });
 mkdirSync(directory, { recursive: true });
 
 let count = 0;
-/** Its blocks are signatures. */
+/** The blocks in the reference pages are signatures, not examples. */
 const exclude = ['docs/reference*.md'];
 for (const file of globSync(['README.md', 'docs/**/*.md', 'src/**/*.ts'], { exclude })) {
   for (const block of blocksOf(readFileSync(file, 'utf8'))) {
     count += 1;
     const name = `${file.replace(/\W+/g, '-')}-${String(count)}.ts`;
-    // An export makes a module of it, so that top-level await and equal names do not clash.
+    // The export turns each block into a module, so that top-level await works and names do not clash.
     writeFileSync(join(directory, name), `// ${file}\n${block}\nexport {};\n`);
   }
 }
@@ -37,7 +36,7 @@ writeFileSync(
         'leasehold/testing': ['../../../src/testing/index.ts'],
       },
       types: ['node'],
-      // Users of Nest write parameter properties.
+      // NestJS examples use parameter properties.
       erasableSyntaxOnly: false,
       rootDir: '../../..',
     },

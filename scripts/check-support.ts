@@ -1,18 +1,18 @@
 /**
- * Reports what this project ships or is built on whose support ends within three months. That fails under CI.
- * Elsewhere it is only a warning, so that an old release can still be checked.
+ * Reports the runtimes and base images of this project that reach their end of life within three months. This is an
+ * error in CI. Elsewhere it is only a warning, so that an old release can still be checked.
  *
- *   node scripts/check-support.ts [DATE]   # as it will be on that day: 2028-01-31
+ * Run `node scripts/check-support.ts [DATE]`. DATE, such as 2028-01-31, replaces the current date.
  */
 import { readFileSync } from 'node:fs';
 
 interface Use {
   readonly file: string;
-  /** Finds the release. */
+  /** Captures the release in the file. */
   readonly pattern: RegExp;
-  /** The releases in support.json begin with this name and what the pattern has found. */
+  /** The release's key in support.json starts with this name and contains the captured release. */
   readonly product: string;
-  /** How long before the end it is reported. Default: 3. */
+  /** How many months before the end of life to report it. Default: 3. */
   readonly months?: number;
 }
 
@@ -22,7 +22,7 @@ const DEBIAN_OF_NODE = /NODE_IMAGE=\S+node:\d+-([a-z]+)/;
 const USES: readonly Use[] = [
   { file: 'Dockerfile', pattern: NODE_IMAGE, product: 'Node' },
   { file: 'Dockerfile', pattern: DEBIAN_OF_NODE, product: 'Debian' },
-  // Distroless supports it for a year after the next release of Debian, which is about as long.
+  // Distroless supports a Debian release for a year after the next one, which is about as long as Debian does.
   { file: 'Dockerfile', pattern: /BASE_IMAGE=\S+-debian(\d+)/, product: 'Debian' },
   { file: 'examples/Dockerfile', pattern: NODE_IMAGE, product: 'Node' },
   { file: 'examples/Dockerfile', pattern: DEBIAN_OF_NODE, product: 'Debian' },

@@ -1,4 +1,4 @@
-// What the short examples of README, docs and TSDoc take for given.
+// The globals that the short examples in the README, the docs and TSDoc assume.
 import type { Held, Leadership, Leasehold } from '../src/index.ts';
 
 declare global {

@@ -4,7 +4,7 @@ import { rolldown, type OutputChunk } from 'rolldown';
 
 const SOURCES = 'src/dashboard/web';
 
-/** Builds the page of `leasehold dashboard`, with all that it needs: it loads nothing from other machines. */
+/** Builds the web page of `leasehold dashboard`. The page is self-contained and loads nothing from other hosts. */
 export async function buildPage(folder: string): Promise<OutputChunk[]> {
   const build = await rolldown({
     input: { page: join(SOURCES, 'main.tsx') },

@@ -1,8 +1,8 @@
 /**
- * Records how three workers share a lock while one is killed and one is frozen, and draws that as the moving picture
- * of the README.
+ * Records three workers that share a lock while one is killed and one is frozen, and draws the recording as the
+ * animation in the README.
  *
- *     npm run picture
+ * Run it with `npm run picture`.
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -2,25 +2,25 @@ import { readFile } from 'node:fs/promises';
 import { KubeConfig } from '@kubernetes/client-node';
 import { ApiClient } from '../cluster/client.ts';
 
-/** Names a file that says where the suite runs; `npm run e2e` writes it. */
+/** The environment variable with the path of a file that describes the test cluster. `npm run e2e` writes the file. */
 export const surroundingsVariable = 'LEASEHOLD_E2E';
 
-/** Where the suite runs. Plain data. */
+/** Describes the cluster on which the end-to-end suite runs. Serializable as JSON. */
 export interface Surroundings {
-  /** Of an admin. */
+  /** Path of an admin kubeconfig. */
   readonly kubeconfig: string;
   readonly kubectl: string;
   /** The path of Helm. Default: the pinned version, built with Go. */
   readonly helm?: string;
-  /** Of leasehold, which the nodes have, or can pull. */
+  /** The leasehold image. The nodes must have it or be able to pull it. */
   readonly image: string;
-  /** An image with Python, which the nodes have, or can pull. */
+  /** An image with Python. The nodes must have it or be able to pull it. */
   readonly python: string;
   /** An image with the drivers of harness/clients. Only the local node has it. */
   readonly clients?: string;
-  /** On the local node alone: what others cannot do to theirs. */
+  /** Set only for the local node, whose kubelet and log files the tests can access directly. */
   readonly node?: {
-    /** Frozen together, and woken together. */
+    /** The PIDs to stop and continue together in order to freeze the kubelet. */
     readonly kubelet: readonly number[];
     readonly podLogs: string;
   };
@@ -34,7 +34,7 @@ export async function surroundings(): Promise<Surroundings> {
   return JSON.parse(await readFile(path, 'utf8')) as Surroundings;
 }
 
-/** A client with the credentials of the kubeconfig, whatever they are. */
+/** Creates a client with the kubeconfig's credentials, which may be a token or a client certificate. */
 export async function clientOf(kubeconfig: string): Promise<ApiClient> {
   const config = new KubeConfig();
   config.loadFromFile(kubeconfig);
@@ -45,6 +45,6 @@ export async function clientOf(kubeconfig: string): Promise<ApiClient> {
   await config.applyToHTTPSOptions(options);
   const { cert = '', key = '', ca = '', headers = {} } = options;
   const token = headers.Authorization?.replace('Bearer ', '');
-  // Many a kubeconfig has a slash at the end, which every path begins with.
+  // Strip a trailing slash from the server URL, because every request path starts with one.
   return new ApiClient(server.replace(/\/+$/, ''), ca, token ?? { certificate: cert, key });
 }

@@ -40,7 +40,7 @@ export class World {
     this.story = new Story(client, namespace);
   }
 
-  /** With what applications need: a service account, its permissions, and the example. */
+  /** Creates a namespace with a ServiceAccount, its permissions, and the source of the test application. */
   static async create(): Promise<World> {
     const where = await surroundings();
     const client = await clientOf(where.kubeconfig);
@@ -63,7 +63,7 @@ export class World {
     this.client.closeConnections();
   }
 
-  /** A path of this namespace. */
+  /** Returns the API path of a resource in this namespace. */
   path(group: string, resource: string): string {
     return `${group}/namespaces/${this.namespace}/${resource}`;
   }
@@ -72,7 +72,7 @@ export class World {
     await this.client.expect('POST', this.path(group, resource), body);
   }
 
-  /** A ServiceAccount and what it may do in the namespace. */
+  /** Creates a ServiceAccount with these permissions in the namespace. */
   async createAccount(name: string, rules: readonly object[]): Promise<void> {
     const rbac = '/apis/rbac.authorization.k8s.io/v1';
     const apiGroup = 'rbac.authorization.k8s.io';
@@ -85,7 +85,7 @@ export class World {
     });
   }
 
-  /** Runs one Pod of the example application. */
+  /** Runs one Pod of the test application. */
   async runPod(
     name: string,
     work: string,
@@ -97,7 +97,7 @@ export class World {
     });
   }
 
-  /** Runs replicas of the example application. */
+  /** Runs a Deployment of the test application. */
   async runDeployment(name: string, work: string, replicas: number): Promise<void> {
     const labels = { app: name };
     await this.create('/apis/apps/v1', 'deployments', {
@@ -110,7 +110,7 @@ export class World {
     });
   }
 
-  /** The example application under its supervisor, with nothing that it does not need. */
+  /** Returns a minimally privileged Pod spec that runs the test application under `leasehold run`. */
   podOf(work: string, environment: Readonly<Record<string, string>> = {}): object {
     return {
       serviceAccountName: 'application',
@@ -142,23 +142,25 @@ export class World {
     return this.client.expect<PodStatus>('GET', `${this.path('/api/v1', 'pods')}/${name}`);
   }
 
-  /** As a person deletes it: its process is told, and has its grace period. */
+  /** Deletes a Pod normally: its process receives SIGTERM and gets its grace period. */
   async deletePod(name: string): Promise<void> {
     await this.client.expect('DELETE', `${this.path('/api/v1', 'pods')}/${name}`);
   }
 
-  /** As `kubectl delete pod --force`: the API server forgets it at once, and then the kubelet ends its containers. */
+  /**
+   * Like `kubectl delete pod --force`: the Pod object is removed immediately, before the kubelet stops the containers.
+   */
   async deletePodByForce(name: string): Promise<void> {
     const path = `${this.path('/api/v1', 'pods')}/${name}`;
     await this.client.expect('DELETE', `${path}?gracePeriodSeconds=0`);
   }
 
-  /** The names of the Pods of a Deployment of the example that are not being deleted. */
+  /** Returns the names of a Deployment's Pods, except those that are terminating. */
   async pods(deployment: string): Promise<string[]> {
     return this.podsOf(`app=${deployment}`);
   }
 
-  /** The names of the Pods with a label that are not being deleted. */
+  /** Returns the names of the Pods that match a label selector, except those that are terminating. */
   async podsOf(selector: string): Promise<string[]> {
     const { items } = await this.client.expect<{ items: PodStatus[] }>(
       'GET',
@@ -173,7 +175,7 @@ export class World {
     return readLease(this.client, this.namespace, name);
   }
 
-  /** The session Leases of a Pod, those that have ended included. */
+  /** Returns the session Leases of a Pod, including revoked ones. */
   async sessionsOf(podUid: string): Promise<Lease[]> {
     const selector = encodeURIComponent(`leasehold.dev/pod-uid=${podUid}`);
     const path = this.path('/apis/coordination.k8s.io/v1', 'leases');
@@ -182,14 +184,14 @@ export class World {
     ).items;
   }
 
-  /** Kills one process in a Pod's container, and says when. */
+  /** Kills one process in a Pod's container, and returns the time of the kill. */
   async killProcess(pod: string, pid: number): Promise<number> {
     return this.#runInPod(pod, `console.log(Date.now()); process.kill(${String(pid)}, 'SIGKILL');`);
   }
 
   /**
-   * Kills the program that `leasehold` supervises in a Pod, and says when. Process 1 is an init, and the supervisor is a
-   * child of that.
+   * Kills the program that `leasehold` supervises in a Pod, and returns the time of the kill. PID 1 is an init process,
+   * the supervisor is its child, and the program is its grandchild.
    */
   async killSupervised(pod: string): Promise<number> {
     return this.#runInPod(
@@ -209,8 +211,8 @@ export class World {
   }
 
   /**
-   * Waits until the sessions of a Pod are some seconds old: the kubelet tells the second in which a
-   * container ended, and of a session that began in it that proves nothing.
+   * Waits until the sessions of a Pod are a few seconds old. The kubelet reports a container's exit time in whole
+   * seconds, so the operator cannot attribute a session from that same second to the exited container.
    */
   async untilSessionsAreOld(pod: string): Promise<void> {
     const { metadata } = await this.pod(pod);
@@ -224,8 +226,8 @@ export class World {
   }
 
   /**
-   * Kills the whole container of a Pod, and says when: once its sessions are old enough. Process 1 does
-   * not take SIGKILL from within, but ends with what it has started.
+   * Kills the whole container of a Pod once its sessions are old enough, and returns the time of the kill. PID 1
+   * ignores SIGKILL from inside the container, but exits when its children have been killed.
    */
   async killContainer(pod: string): Promise<number> {
     await this.untilSessionsAreOld(pod);
@@ -246,7 +248,7 @@ export class World {
       const { stdout } = await run(kubectl, [...words, '--', 'node', '-e', script]);
       return Number(stdout);
     } catch (error) {
-      // What runs in a container ends with it, by SIGKILL, sometimes before its answer has arrived.
+      // The script is killed together with the container, sometimes before its output has arrived.
       const { code, stdout = '' } = error as { code?: number; stdout?: string };
       if (code === killedExitCode) return stdout === '' ? startedAt : Number(stdout);
       throw error;

@@ -6,36 +6,36 @@ import { SUPERVISOR_VARIABLE } from '../../src/client/announcement.ts';
 const SETTINGS = 'LEASEHOLD_CHILD';
 const MOST_ERRORS = 4_000;
 
-/** How a child has ended. */
+/** How a child process exited. */
 export interface Death {
-  /** Of the kill, or else when the end was noticed. */
+  /** The time of the kill, or otherwise the time at which the exit was noticed. */
   readonly at: number;
   readonly code: number | null;
   readonly signal: NodeJS.Signals | null;
-  /** What it has written to stderr. */
+  /** The end of the child's stderr. */
   readonly errors: string;
 }
 
 interface ChildOptions {
-  /** Besides that of this process. */
+  /** Additional environment variables. */
   readonly environment?: Readonly<Record<string, string>>;
-  /** In place of that of this process. */
+  /** The base environment. Default: `process.env`. */
   readonly inherited?: NodeJS.ProcessEnv;
   readonly execArgv?: string[];
   /** A command that runs the program, such as `leasehold run --`. The program must call {@link joinParent}. */
   readonly supervisor?: readonly string[] | undefined;
 }
 
-/** A program in a process of its own: it has settings from its start, and each side sends the other messages. */
+/** A program in a child process. It receives settings at startup, and exchanges IPC messages with the parent. */
 export class Child<Heard, Told extends object> {
   readonly name: string;
-  /** Resolves when it has ended, and all that it has told was heard. */
+  /** Resolves when the process has exited and all its messages have been received. */
   readonly died: Promise<Death>;
-  /** Resolves with its first message, or when it has died before that. */
+  /** Resolves when the first message arrives, or when the process exits before that. */
   readonly ready: Promise<void>;
   /** The program, or its supervisor. */
   readonly #child: ChildProcess;
-  /** Of a supervised program, once it is ready. Until then, signals go to the supervisor. */
+  /** The PID of a supervised program, known once it is ready. Until then, signals go to the supervisor. */
   #supervisedPid: number | undefined;
   #killedAt: number | undefined;
   #frozen = false;
@@ -56,7 +56,7 @@ export class Child<Heard, Told extends object> {
       stdio: supervisor ? ['ipc', 'ignore', 'pipe'] : ['ignore', 'ignore', 'pipe', 'ipc'],
       env: { ...inherited, ...environment, [SETTINGS]: JSON.stringify(settings) },
     });
-    // A message to a process that has just died is lost with it.
+    // Ignore errors from sending a message to a process that has just exited.
     this.#child.on('error', () => undefined);
     this.died = this.#whenDead();
     this.ready = new Promise((resolve) => {
@@ -96,7 +96,7 @@ export class Child<Heard, Told extends object> {
     if (this.running) await killTogether(this.#child, [this.pid]);
   }
 
-  /** Whether there was a process to freeze. */
+  /** Returns false if there was no process to freeze. */
   freeze(): boolean {
     this.#frozen = this.#signal('SIGSTOP');
     return this.#frozen;
@@ -126,14 +126,14 @@ export class Child<Heard, Told extends object> {
 }
 
 /**
- * A supervisor passes on only stdin, stdout and stderr, so the channel for messages is stdin. Only the program may know
- * that: a supervisor in Node would read the messages itself.
+ * A supervisor passes on only stdin, stdout and stderr, so stdin serves as the IPC channel. NODE_CHANNEL_FD is set only
+ * for the program, because a supervisor that runs on Node.js would otherwise consume the messages itself.
  */
 function supervised(supervisor: readonly string[], program: readonly string[]): string[] {
   return ['env', '-u', 'NODE_CHANNEL_FD', ...supervisor, 'env', 'NODE_CHANNEL_FD=0', ...program];
 }
 
-/** Kills a supervisor with what it has started. Resolves when it is gone, and what they had announced, too. */
+/** Kills a supervisor and its children. Resolves when it has exited and its announcement directories are removed. */
 export async function killTogether(
   supervisor: ChildProcess,
   started: readonly number[],
@@ -143,11 +143,14 @@ export async function killTogether(
   supervisor.kill('SIGKILL');
   for (const pid of started) signal(pid, 'SIGKILL');
   await gone;
-  // Nobody is left to do it.
+  // The supervisor was killed, so it cannot clean up itself.
   for (const directory of announced) rmSync(directory, { recursive: true, force: true });
 }
 
-/** The directory of its supervisor, in memory that outlives both. */
+/**
+ * Returns the directory in which a process announces its sessions to its supervisor. It is on a tmpfs and outlives
+ * both.
+ */
 function announcementsOf(pid: number): string | undefined {
   try {
     const environment = readFileSync(`/proc/${String(pid)}/environ`, 'utf8').split('\0');
@@ -158,7 +161,7 @@ function announcementsOf(pid: number): string | undefined {
   }
 }
 
-/** Whether it was there. Never to pid 0, which means the group of this process. */
+/** Sends a signal and returns whether the process existed. Ignores PID 0, which would signal our own process group. */
 export function signal(pid: number, name: NodeJS.Signals): boolean {
   try {
     return pid > 0 && process.kill(pid, name);
@@ -167,14 +170,16 @@ export function signal(pid: number, name: NodeJS.Signals): boolean {
   }
 }
 
-/** In the program of a child: what it was started with. */
+/** Called in the child process: returns the settings from the parent. */
 export function settingsOfChild(): unknown {
   return JSON.parse(process.env[SETTINGS] ?? '{}');
 }
 
-/** In the program of a child: reports that it is ready. The signal aborts when the parent asks it to finish. */
+/**
+ * Called in the child process: reports readiness. The returned signal aborts when the parent asks the child to finish.
+ */
 export function joinParent(): AbortSignal {
-  // The parent is gone, however that came about. A process that is frozen learns of it when it goes on.
+  // Exit when the parent is gone, for whatever reason. A frozen process notices this when it resumes.
   process.on('disconnect', () => process.exit(1));
   process.send?.({ type: 'ready', pid: process.pid });
   const finishing = new AbortController();

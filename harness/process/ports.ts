@@ -1,8 +1,8 @@
 import { createServer } from 'node:net';
 import { randomInt } from 'node:crypto';
 
-// Below the range from which kernels take the ports of outgoing connections (Linux: 32768 and up):
-// a port that is free now then stays free while the API server is down for a restart.
+// These ports are below the ephemeral range (32768 and up on Linux), so an outgoing connection cannot take the port
+// while the API server is down for a restart.
 const firstPort = 20_000;
 const lastPort = 30_000;
 

@@ -3,10 +3,9 @@ import { once } from 'node:events';
 import { open, readFile } from 'node:fs/promises';
 import { ClusterProcessError } from '../cluster/errors.ts';
 
-// The shell becomes the program by exec, so that the process id, the signals and the exit status are
-// the program's own. Before that it leaves a watchdog behind, which reads from a pipe that only this
-// Node process holds open: the end of file without a word before means that Node is gone, however it
-// died, and the program has to follow. Then nobody is left to clean up, so the watchdog does.
+// The shell execs the program, so the PID, the signals and the exit status are the program's own. Before that, it forks
+// a watchdog that reads from a pipe which only this Node.js process holds open. EOF without a line means that Node.js
+// has died, so the watchdog kills the program and removes its directory.
 const superviseScript = `
 directory=$1; shift
 (
@@ -40,7 +39,7 @@ export class SupervisedProcess {
     this.exited = once(child, 'exit').then(() => {
       releaseWatchdog(child);
     });
-    // Whoever needs the failure awaits `exited`; a missing shell must not crash everybody else.
+    // Avoid an unhandled rejection, for example if the shell is missing. Callers that care await `exited`.
     this.exited.catch(() => undefined);
   }
 
@@ -55,8 +54,7 @@ export class SupervisedProcess {
         ),
         {
           stdio: [log === undefined ? 'pipe' : 'ignore', output, output, 'pipe'],
-          // A session of its own: Ctrl-C in the terminal reaches Node alone, which stops things in
-          // order.
+          // Use a separate session, so that Ctrl-C reaches only Node.js, which then stops the processes in order.
           detached: true,
         },
       );
@@ -90,9 +88,9 @@ export class SupervisedProcess {
   }
 
   /**
-   * Polls until `isReady` says so.
+   * Polls until `isReady` returns true.
    *
-   * @throws ClusterProcessError with the end of the log when the process exits or time runs out.
+   * @throws ClusterProcessError with the end of the log if the process exits or the timeout expires.
    */
   async waitUntil(isReady: () => Promise<boolean>, timeoutMilliseconds: number): Promise<void> {
     const deadline = performance.now() + timeoutMilliseconds;
@@ -116,7 +114,7 @@ export class SupervisedProcess {
 
 const pollMilliseconds = 25;
 
-/** Tells the watchdog that the program ended, lest it kills a later owner of the process id. */
+/** Stops the watchdog after the program has exited, so that it cannot kill a later process with the same PID. */
 function releaseWatchdog(child: ChildProcess): void {
   const pipe = child.stdio[3];
   if (pipe !== null && pipe !== undefined && 'end' in pipe) {

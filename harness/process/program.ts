@@ -2,12 +2,12 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
-/** The program's sources, which Node can run. */
+/** The CLI's TypeScript entry point, which Node.js can run directly. */
 export const SOURCE = fileURLToPath(new URL('../../src/cli/main.ts', import.meta.url));
-/** What the tests run: in `npm test` the build, which starts in half the time. */
+/** The CLI that tests run. `npm test` uses the build, which starts in half the time. */
 export const MAIN = process.env.LEASEHOLD_PROGRAM ?? SOURCE;
 const POLL_MS = 25;
-/** Shorter than a test may take; see `vitest.config.ts`. */
+/** Shorter than the test timeout in `vitest.config.ts`. */
 const LONGEST_WAIT_MS = 240_000;
 
 export interface Finished {
@@ -17,7 +17,7 @@ export interface Finished {
   readonly errors: string;
 }
 
-/** One run of the program. */
+/** A running process, usually the leasehold CLI, and its captured output. */
 export class Program {
   static readonly #running = new Set<ChildProcess>();
   readonly child: ChildProcess;
@@ -30,7 +30,7 @@ export class Program {
     this.child = child;
     Program.#running.add(child);
     child.once('exit', () => Program.#running.delete(child));
-    // To write to a program that has just ended is no failure of a test.
+    // Writing to a program that has just exited must not fail the test.
     child.stdin?.on('error', () => undefined);
     child.stdout?.setEncoding('utf8').on('data', (text: string) => (this.#output += text));
     child.stderr?.setEncoding('utf8').on('data', (text: string) => (this.#errors += text));
@@ -55,9 +55,8 @@ export class Program {
   }
 
   /**
-   * Node below `script`, which makes a terminal and passes on what it is given to type. The shell
-   * of `script` gives way to the program: some shells, interrupted beside it by Ctrl-C, would end
-   * with 130 whatever the program ends with.
+   * Runs Node.js under `script`, which allocates a pseudo-terminal and forwards stdin to it. The shell that `script`
+   * starts execs the program, because some shells would exit with 130 on Ctrl-C regardless of the program's exit code.
    */
   static spawnInTerminal(
     words: readonly string[],
@@ -78,7 +77,7 @@ export class Program {
     );
   }
 
-  /** Ends all that still run: what a failed test has left would keep the machine busy for the next ones. */
+  /** Kills all running programs, so that those left by a failed test do not slow down later tests. */
   static endAll(): void {
     for (const child of Program.#running) killTree(child);
   }
@@ -96,12 +95,12 @@ export class Program {
     return this.#errors;
   }
 
-  /** Resolves with the match once the output has one. */
+  /** Waits until stdout matches the pattern, and returns the match. */
   printed(pattern: RegExp): Promise<RegExpExecArray> {
     return this.#untilMatch(pattern, () => this.#output);
   }
 
-  /** The same for stderr. */
+  /** Waits until stderr matches the pattern, and returns the match. */
   said(pattern: RegExp): Promise<RegExpExecArray> {
     return this.#untilMatch(pattern, () => this.#errors);
   }
@@ -124,7 +123,7 @@ export class Program {
     return this.finished;
   }
 
-  /** Types, or writes to its stdin. */
+  /** Writes to the program's stdin, or types into its terminal. */
   write(text: string): void {
     this.child.stdin?.write(text);
   }
@@ -132,7 +131,7 @@ export class Program {
   #untilMatch(pattern: RegExp, text: () => string): Promise<RegExpExecArray> {
     return eventually(`output that matches ${String(pattern)}`, () => {
       const match = pattern.exec(text());
-      // An exit code may be there before the last of the output.
+      // Wait for `close`, not `exit`: output may still arrive after the process has exited.
       if (!match && this.#isClosed) {
         throw new Error(`ended without ${String(pattern)}: ${this.#output}${this.#errors}`);
       }
@@ -141,7 +140,7 @@ export class Program {
   }
 }
 
-/** Whether the process runs; a zombie does not. */
+/** Whether the process is running. A zombie does not count. */
 export function isAlive(pid: number): boolean {
   try {
     const stat = readFileSync(`/proc/${String(pid)}/stat`, 'latin1');
@@ -151,12 +150,12 @@ export function isAlive(pid: number): boolean {
   }
 }
 
-/** The same for a shell: it prints `alive`. */
+/** Returns a shell command that prints `alive` if the process is running. */
 export function sayIfAlive(pid: number): string {
   return `grep -qs '^State:.[^ZX]' /proc/${String(pid)}/status && echo alive`;
 }
 
-/** The processes that `pid` has started and that run. */
+/** Returns the running child processes of `pid`. */
 export function childrenOf(pid: number): number[] {
   return readFileSync(`/proc/${String(pid)}/task/${String(pid)}/children`, 'latin1')
     .split(' ')
@@ -165,14 +164,14 @@ export function childrenOf(pid: number): number[] {
     .filter(isAlive);
 }
 
-/** The first of them. Never 0, by which a signal would go to the tests themselves. */
+/** Returns the first child process. Throws rather than return 0, because signalling PID 0 would hit the test runner. */
 export function childOf(pid: number): number {
   const [child] = childrenOf(pid);
   if (child === undefined) throw new Error(`process ${String(pid)} has no child`);
   return child;
 }
 
-/** Looks until there is something to see, and resolves with it: what is neither false nor missing. */
+/** Polls until the callback returns a truthy value, and resolves with that value. */
 export async function eventually<T>(
   what: string,
   look: () => T | Promise<T>,
@@ -186,7 +185,9 @@ export async function eventually<T>(
   }
 }
 
-/** An orphan would keep the pipes open: the child of a lock server does so for most of its TTL. */
+/**
+ * Also kills descendants, because an orphan keeps the pipes open. A lock server's child does so for most of its TTL.
+ */
 function killTree(child: ChildProcess): void {
   const descendants = child.pid === undefined ? [] : descendantsOf(child.pid);
   child.kill('SIGKILL');
@@ -212,7 +213,7 @@ function quoted(word: string): string {
   return `'${word.replaceAll("'", String.raw`'\''`)}'`;
 }
 
-/** What a person's shell has: in continuous integration Node finds that terminals have no colours. */
+/** Returns the environment without `CI`, because Node.js disables terminal colours when that variable is set. */
 function asUser(): NodeJS.ProcessEnv {
   const { CI: _, ...environment } = process.env;
   return environment;

@@ -12,7 +12,7 @@ interface Reply {
   readonly error?: string;
 }
 
-/** A program in a process of its own that is called by messages; see {@link serve}. */
+/** A child process whose functions are called over IPC; see {@link serve}. */
 export class Worker {
   readonly #child: Child<Reply, Call>;
   readonly #waiting = new Map<number, (reply: Reply) => void>();
@@ -29,7 +29,7 @@ export class Worker {
     });
   }
 
-  // The caller says what the function of that name returns.
+  // The caller declares the return type of the remote function.
   async call<T = void>(name: string, argument?: unknown): Promise<T> {
     if (!this.#child.running) throw new Error(`${name}: the worker is gone`);
     this.#calls += 1;
@@ -46,13 +46,13 @@ export class Worker {
     return this.#child.pid;
   }
 
-  /** Lets it end by itself, after its function `stop`. */
+  /** Calls the worker's `stop` function, and waits for the process to exit. */
   async stop(): Promise<void> {
     if (this.#child.running) await this.call('stop');
     await this.#child.died;
   }
 
-  /** By SIGKILL: nothing is released. */
+  /** Sends SIGKILL, so the worker releases nothing. */
   async kill(): Promise<void> {
     this.#child.kill();
     await this.#child.died;
@@ -61,7 +61,7 @@ export class Worker {
 
 type Functions = Record<string, (argument: never) => unknown> & { stop(): Promise<void> };
 
-/** In the worker: answers calls by name, until it was stopped or its caller is gone. */
+/** Called in the worker: serves calls to these functions until `stop` is called or the parent exits. */
 export function serve(functions: Functions): void {
   process.on('disconnect', () => process.exit());
   process.on('message', ({ id, name, argument }: Call) => {

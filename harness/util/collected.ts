@@ -4,16 +4,16 @@ import { runInNewContext } from 'node:vm';
 
 const MOST_ROUNDS = 50;
 
-/** Frees the memory that nobody uses. */
+/** Forces a garbage collection. */
 export function collectGarbage(): void {
   setFlagsFromString('--expose-gc');
   (runInNewContext('gc') as () => void)();
 }
 
-/** Whether nothing keeps the object alive. */
+/** Whether the object can be garbage-collected. */
 export async function isCollected(object: WeakRef<object>): Promise<boolean> {
   for (let round = 0; round < MOST_ROUNDS && object.deref(); round += 1) {
-    // What was asked of a WeakRef lives on for this turn.
+    // `deref` keeps the object alive until the end of the current event loop turn.
     await setImmediate();
     collectGarbage();
   }

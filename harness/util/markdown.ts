@@ -8,7 +8,7 @@ export function table(titles: readonly string[], rows: readonly (readonly string
   return [row(titles), row(widths.map((width) => '-'.repeat(width))), ...rows.map(row)].join('\n');
 }
 
-/** How often there was each of these. */
+/** Formats counts as a table, highest first. */
 export function countTable(what: string, counts: Readonly<Record<string, number>>): string {
   const rows = Object.entries(counts).toSorted(([, a], [, b]) => b - a);
   return table(

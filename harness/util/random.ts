@@ -11,7 +11,7 @@ export function seeded(seed: number): Random {
   };
 }
 
-/** A seed for one of several sources of the same run. */
+/** Derives a separate seed for each named random source of a run. */
 export function seedOf(text: string, seed: number): number {
   let hash = 2_166_136_261 ^ seed;
   for (const character of text)

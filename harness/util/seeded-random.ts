@@ -1,6 +1,6 @@
 import { seeded } from './random.ts';
 
-/** Random numbers that a seed repeats. */
+/** A deterministic random number generator: the same seed gives the same numbers. */
 export class SeededRandom {
   /** From 0 (included) to 1 (excluded). */
   readonly next: () => number;
@@ -13,7 +13,7 @@ export class SeededRandom {
     return least + this.next() * (most - least);
   }
 
-  /** Whether something of this probability happens now. */
+  /** Returns true with the given probability. */
   chance(probability: number): boolean {
     return this.next() < probability;
   }

@@ -1,11 +1,11 @@
-/** Of an even number the mean of the two in the middle. */
+/** For an even number of values, returns the mean of the middle two. */
 export function median(values: readonly number[]): number {
   const sorted = values.toSorted((a, b) => a - b);
   const middle = sorted.slice(Math.ceil(sorted.length / 2) - 1, Math.floor(sorted.length / 2) + 1);
   return sum(middle) / middle.length;
 }
 
-/** By nearest rank: of fewer than a hundred the 99th percentile is the worst. */
+/** Uses the nearest-rank method, so with fewer than 100 values the 99th percentile is the maximum. */
 export function quantile(values: readonly number[], q: number): number {
   const sorted = values.toSorted((a, b) => a - b);
   return sorted[Math.max(0, Math.ceil(q * sorted.length) - 1)] ?? Number.NaN;

@@ -1,6 +1,6 @@
 import { load } from 'js-yaml';
 
-/** A value of the chart, and what its comment says. */
+/** A chart value and the description from its comment. */
 interface Explained {
   /** Such as `image.tag`. */
   readonly key: string;
@@ -8,13 +8,13 @@ interface Explained {
 }
 
 /**
- * What `values.yaml` explains: a comment is about the key below it, with all that this contains.
+ * Extracts the descriptions from `values.yaml`. A comment describes the key below it, including all nested keys.
  *
- * @throws Error when a value has no comment
+ * @throws Error if a value has no comment
  */
 function explainedValues(values: string): Explained[] {
   const rows: Explained[] = [];
-  /** The keys around the present line, by the depth that they stand at. */
+  /** The parent keys of the current line, with their indentation. */
   let path: { readonly depth: number; readonly key: string; readonly explained: boolean }[] = [];
   let comment: string[] = [];
   for (const line of values.split('\n')) {
@@ -43,9 +43,9 @@ interface Schema {
 }
 
 /**
- * The schema of the values with the descriptions that `values.yaml` has, for editors to show.
+ * Adds the descriptions from `values.yaml` to the values schema, so that editors can show them.
  *
- * @param lockServer - the defaults of an entry of `lockServers`, which are explained alike
+ * @param lockServer - the defaults of a `lockServers` entry, commented in the same way
  */
 export function withDescriptions(text: string, values: string, lockServer: string): string {
   const schema = JSON.parse(text) as Schema;
@@ -59,7 +59,7 @@ function describe(schema: Schema | undefined, values: string): void {
     const names = key.split('.');
     let described = schema;
     for (const name of names) {
-      // What it refers to has a description of its own.
+      // Do not follow a `$ref`: its target has its own description.
       if (described?.$ref === undefined) described = described?.properties?.[name];
     }
     if (!described) throw new Error(`values.schema.json does not have ${key}`);
@@ -68,11 +68,11 @@ function describe(schema: Schema | undefined, values: string): void {
 }
 
 /**
- * The README of the chart with a table of values as a file has and explains them. Neighbours with the same
- * default and description share a row.
+ * Writes a table of values and their descriptions into the chart's README. Adjacent keys with the same default and
+ * description share a row.
  *
- * @param table - its name in the comments around it
- * @param chart - the chart's values: fields that `operator` has, too, are named below the table
+ * @param table - the table's name in the HTML comments that enclose it
+ * @param chart - the chart's values; fields identical to those of `operator` are only listed below the table
  */
 export function withValues(readme: string, table: string, values: string, chart = '{}'): string {
   const beginning = `<!-- ${table}: written by npm run chart -->`;

@@ -11,16 +11,16 @@ const GUARD = 'deploy/guard';
 const MARKED_GUARD = 'deploy/guard-1.36';
 const NAMESPACE = 'leasehold';
 const HEADER = '# Written by `npm run chart` from charts/leasehold.\n';
-/** What only Helm says, and which would be untrue without it. */
+/** Labels that would be wrong in manifests that Helm does not manage. */
 const HELM_LABELS = /^ +(helm\.sh\/chart|app\.kubernetes\.io\/managed-by): .*\n/gm;
 
-/** How to render the chart, without what only `helm test` and `helm uninstall` need. */
+/** Helm arguments that render the chart without the objects that only `helm test` and `helm uninstall` need. */
 const RENDER = [
   ...['template', 'leasehold', '-n', NAMESPACE],
   ...['--set', 'test=false,rbac.keep=false'],
 ];
 
-/** Directories in which nothing else is. */
+/** Directories whose files are all generated. */
 export const GENERATED_DIRECTORIES = [
   'deploy',
   MARKED_GUARD,
@@ -29,11 +29,11 @@ export const GENERATED_DIRECTORIES = [
 ];
 
 /**
- * What is made of other files, by path: the chart's table of values, the descriptions in
- * its schema, the guard for Kubernetes 1.36, the chart's copies of the guard, and `deploy/`.
+ * Returns the content of all generated files by path: the chart's table of values, the descriptions in its schema, the
+ * guard for Kubernetes 1.36, the chart's copies of the guard, and `deploy/`.
  *
- * @param root - of the project
- * @param helm - runs Helm there, and resolves with what it prints
+ * @param root - the project's root directory
+ * @param helm - runs Helm in that directory, and resolves with its stdout
  */
 export async function generatedFiles(
   root: string,
@@ -73,10 +73,9 @@ export async function generatedFiles(
 }
 
 /**
- * The files of `deploy/`, by name: what the chart renders, a file for each template, and what kustomize
- * needs.
+ * Returns the files of `deploy/` by name: one for each rendered template, and the files that kustomize needs.
  *
- * @param rendered - what Helm prints when it is called with `RENDER`
+ * @param rendered - Helm's output for the arguments in `RENDER`
  */
 async function deployFiles(rendered: string, appVersion: string): Promise<Map<string, string>> {
   const files = new Map([['namespace.yaml', namespace()]]);

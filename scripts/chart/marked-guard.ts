@@ -18,8 +18,8 @@ interface Condition {
 }
 
 /**
- * The policies of `deploy/guard/locks.yaml` for API servers that have MutatingAdmissionPolicies. A selector of labels
- * decides there whether `leasehold-guard-settle` looks at all sessions of the namespace.
+ * Adapts `deploy/guard/locks.yaml` to API servers that support MutatingAdmissionPolicies. A label selector then limits
+ * `leasehold-guard-settle`, which reads all sessions of the namespace, to the writes that need it.
  */
 export function markedGuard(locks: string): string {
   const objects = loadAll(locks) as Policy[];
@@ -36,14 +36,16 @@ export function markedGuard(locks: string): string {
   });
   const binding = find('ValidatingAdmissionPolicyBinding', 'leasehold-guard-settle');
   const { objectSelector } = binding.spec.matchResources as { objectSelector: object };
-  // Whatever its value is: anybody can write one.
+  // Match the label with any value, because clients can set the value themselves.
   Object.assign(objectSelector, { matchExpressions: [{ key: MARK, operator: 'Exists' }] });
   const settle = find('ValidatingAdmissionPolicy', 'leasehold-guard-settle');
   const texts = [...marker(settle), ...objects].map((object) => dump(object, { lineWidth: 120 }));
   return HEADER + texts.join('---\n');
 }
 
-/** Sets the mark on writes that `leasehold-guard-settle` is about, and takes it from the next write. */
+/**
+ * A policy that adds the label to writes that `leasehold-guard-settle` must check, and removes it on the next write.
+ */
 function marker({ spec }: Policy): object[] {
   const conditions = (spec.matchConditions as Condition[]).map(({ expression }) => expression);
   const isMarked = `'${MARK}' in object.metadata.?labels.orValue({})`;
@@ -61,7 +63,7 @@ function marker({ spec }: Policy): object[] {
         matchConditions: [
           {
             name: 'mark-is-wrong',
-            // Without labels it is refused in any case.
+            // A Lease without labels is rejected anyway.
             expression: `has(object.metadata.labels) && (${isMarked}) != (${conditions.map((one) => `(${one})`).join(' && ')})`,
           },
         ],

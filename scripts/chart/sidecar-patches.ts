@@ -24,8 +24,8 @@ interface Patch {
  */
 export async function sidecarPatches(source: string): Promise<Map<string, string>> {
   const [optIn] = (load(source) as Patch).spec.template.spec.initContainers;
-  // `deploy/sidecar` patches workloads that have not asked for it. Their Pods may run as root, and their programs
-  // may use hostNetwork without the Pod's UID in their URL.
+  // `deploy/sidecar` patches workloads that have not opted in. Their Pods may run as root, and their programs may use
+  // hostNetwork without the Pod's UID in their URL.
   const lenient = {
     ...optIn,
     env: optIn.env.filter(({ name }) => !HOST_NETWORK_VARIABLES.includes(name)),

@@ -3,7 +3,7 @@ import { STYLE } from './style.ts';
 import { Timeline } from './timeline.ts';
 
 const WIDTH = 800;
-/** Where time begins and ends. */
+/** The x coordinates of the start and the end of the time axis. */
 const LEFT = 84;
 const RIGHT = 772;
 /** The middle of the first worker's row. */
@@ -13,8 +13,8 @@ const BAR = 46;
 const BOTTOM = 22;
 
 /**
- * Draws an animated SVG that needs nothing else: no script, no font and no address. Without the animation it is the
- * finished picture, for people who want no motion.
+ * Draws a self-contained animated SVG, without scripts, fonts or external resources. With reduced motion enabled, the
+ * SVG shows the final frame.
  */
 export function draw(run: Run): string {
   const timeline = new Timeline(LEFT, RIGHT, run.milliseconds);
@@ -46,13 +46,13 @@ ${[...rows.flatMap(({ bars }) => bars), cover, ...rows.flatMap(({ marks }) => ma
 }
 
 interface Row {
-  /** Grow from left to right, as the cover goes. */
+  /** Elements that are revealed from left to right as the cover moves away. */
   readonly bars: readonly string[];
-  /** Appear as a whole. */
+  /** Elements that appear all at once. */
   readonly marks: readonly string[];
 }
 
-/** @param y - its middle */
+/** @param y - the vertical center of the row */
 function rowOf(run: Run, worker: string, y: number, timeline: Timeline): Row {
   const { end, isKilled, holds, freezes, refusals } = lifeOf(run, worker);
   const bar = (kind: string, { from, to }: Span): string => {

@@ -19,7 +19,7 @@ afterEach(() => {
   for (const pid of node?.kubelet ?? []) process.kill(pid, 'SIGCONT');
 });
 
-test('a Pod that is gone but lives on keeps its lock for the ttl', async () => {
+test('a force-deleted Pod whose container still runs keeps its lock until the TTL expires', async () => {
   await installOperator(world());
   const { holder, waiter } = await holderAndWaiter(world());
   const first = await world().pod(holder.pod);
@@ -48,8 +48,8 @@ test('a Pod that is gone but lives on keeps its lock for the ttl', async () => {
   expect(processesOf(first)).not.toEqual([]);
   expect(next.at).toBeGreaterThanOrEqual(renewedAt + ttlMilliseconds);
   expect(lost).toMatchObject({ valid: false });
-  // One node, one clock: the one has stopped to count on it before the other begins, though a
-  // machine that is busy may let it tell so only later.
+  // Both Pods share the node's clock. The old hold must be invalid before the new one starts, even if a busy machine
+  // logs the loss later.
   expect(next.at).toBeGreaterThanOrEqual(held.at(-1)?.at ?? Infinity);
   const events = await world().client.expect<{ items: { reason: string }[] }>(
     'GET',
@@ -64,14 +64,14 @@ interface PodName {
 }
 
 /**
- * Waits for lines of the log on the node, as nobody serves it: the kubelet does not, and it knows no
- * such Pod.
+ * Waits for lines in the log file on the node. The log API is unavailable, because the kubelet is frozen and the Pod
+ * object is deleted.
  */
 async function told({ name, uid }: PodName, event: string): Promise<[Line, ...Line[]]> {
   const directory = `${world().namespace}_${name}_${uid}`;
   return eventually(`a word of ${name}: ${event}`, async () => {
     const text = await readFile(join(node?.podLogs ?? '', directory, 'main/0.log'), 'utf8');
-    // Each line begins with its time, its stream and whether it is whole.
+    // Each line starts with a timestamp, the stream name and a flag for partial lines.
     const lines = text.split('\n').map((line) => line.split(' ').slice(3).join(' '));
     const [first, ...others] = lines
       .map((line) => lineOf(name, line))

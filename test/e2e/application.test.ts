@@ -4,7 +4,7 @@ import { useWorld } from './use-world.ts';
 
 const world = useWorld();
 
-test('three replicas take turns at a lock and elect one leader, each as its own Pod', async () => {
+test('three replicas take turns at a lock and elect one leader, and each session is owned by its Pod', async () => {
   await world().runDeployment('app', 'turns', 3);
   await world().story.untilTold('done', 3);
   await world().story.untilTold('leads');
@@ -23,7 +23,7 @@ test('three replicas take turns at a lock and elect one leader, each as its own 
   for (const name of pods) {
     const { metadata } = await world().pod(name);
     const [session] = await world().sessionsOf(metadata.uid);
-    // What its token says, and the container that the kubelet's mounts name.
+    // The owner comes from the Pod's token, and the container name from the kubelet's mounts.
     expect(session?.metadata.ownerReferences).toMatchObject([
       { kind: 'Pod', name, uid: metadata.uid },
     ]);

@@ -10,8 +10,8 @@ function report(what: string, from: number, to: number): void {
   process.stdout.write(`${what}: ${String(to - from)} ms\n`);
 }
 
-describe('a process that is killed in its container', () => {
-  test('passes its lock on by its supervisor, long before the ttl', async () => {
+describe("when the lock holder's process is killed inside its container", () => {
+  test('the supervisor hands the lock to the waiter long before the TTL expires', async () => {
     const { holder, waiter } = await holderAndWaiter(world(), LONG_TTL);
     const killedAt = await world().killProcess(holder.pod, holder.pid);
     const next = await nextHolder(world(), holder);
@@ -24,7 +24,7 @@ describe('a process that is killed in its container', () => {
     );
     expect(said.pod).toBe(holder.pod);
     expect(said.text).toMatch(/revoked 1 session\(s\), settled 1 lock\(s\), 1 of them passed on/);
-    // The container starts again, and waits as a new process.
+    // The container restarts, and its new process waits for the lock.
     const [again] = await world().story.until(
       'a new wait',
       ({ pod, event, at }) => pod === holder.pod && event === 'waiting' && at > killedAt,
@@ -33,8 +33,8 @@ describe('a process that is killed in its container', () => {
   });
 });
 
-describe('a container that is killed', () => {
-  test('passes its lock on by the operator, and what starts in it is not touched', async () => {
+describe("when the lock holder's container is killed", () => {
+  test("the operator hands the lock to the waiter, and does not revoke the restarted container's session", async () => {
     await installOperator(world());
     const { holder, waiter } = await holderAndWaiter(world(), LONG_TTL);
     const { metadata } = await world().pod(holder.pod);
@@ -47,7 +47,7 @@ describe('a container that is killed', () => {
     const before = await revocations(world(), 1);
     expect(before.map(({ text }) => text)).toEqual([expect.stringContaining('containerd://')]);
 
-    // Killed once more, while its process from the restart waits: only what has ended is revoked.
+    // Kill the new holder while the restarted process waits. Only the sessions of exited containers may be revoked.
     await world().story.until(
       'a new wait',
       ({ pod, event, at }) => pod === holder.pod && event === 'waiting' && at > killedAt,
@@ -61,7 +61,7 @@ describe('a container that is killed', () => {
     expect(await revocations(world(), 2)).toHaveLength(2);
   });
 
-  test('passes its lock on, too, when the leader of the operators dies with it', async () => {
+  test('the lock is handed over even if the leading operator is killed at the same time', async () => {
     await installOperator(world());
     const { holder, waiter } = await holderAndWaiter(world(), LONG_TTL);
     const leader = await leadingOperator(world());

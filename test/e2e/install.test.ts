@@ -9,7 +9,7 @@ import { LONG_TTL, expectNoTtl } from './succession.ts';
 import { useWorld } from './use-world.ts';
 
 const account = 'worker';
-/** That the example application has if it is told none. */
+/** The default TTL of the test application. */
 const TTL_MS = 15_000;
 let release: string;
 
@@ -21,12 +21,12 @@ beforeEach(() => {
 
 afterEach(async () => {
   await helm(world(), 'uninstall', release, '--ignore-not-found', '--wait');
-  // These stay for the applications, and the namespace does not take them along.
+  // The chart keeps its ClusterRoles after an uninstall, and deleting the namespace does not remove them.
   const roles = '/apis/rbac.authorization.k8s.io/v1/clusterroles';
   await world().client.expect('DELETE', `${roles}?${ofRelease()}`);
 });
 
-/** Waits for as long as a lock could be thought valid without a renewal, and longer: it was renewed meanwhile. */
+/** Checks that the lock is still valid after more than one TTL, which proves that the session was renewed. */
 async function expectStillHeld(kept: Line): Promise<void> {
   const told = (): Line[] => world().story.lines.filter(({ pod }) => pod === kept.pod);
   const from = Math.max(...told().map(({ at }) => at));
@@ -38,7 +38,7 @@ async function expectStillHeld(kept: Line): Promise<void> {
   expect(told().filter(({ event }) => event === 'holds')).toEqual([kept]);
 }
 
-/** A Pod that may use locks because the chart says so. */
+/** Runs a Pod whose Lease permissions come from the chart. */
 function runByTheChart(name: string, environment: Readonly<Record<string, string>>): Promise<void> {
   const spec = { ...world().podOf('hold', environment), serviceAccountName: account };
   return world().create('/api/v1', 'pods', { metadata: { name }, spec });
@@ -48,7 +48,7 @@ function ofRelease(): string {
   return `labelSelector=app.kubernetes.io%2Finstance%3D${release}`;
 }
 
-/** Everything of the release in the namespace and in the whole cluster, by kind and name. */
+/** Lists the kind and name of all namespaced and cluster-scoped objects of the release. */
 async function installed(): Promise<string[]> {
   const rbac = '/apis/rbac.authorization.k8s.io/v1';
   const collections = [
@@ -75,7 +75,7 @@ async function installed(): Promise<string[]> {
   return found.flat();
 }
 
-test('one helm install, and a Pod has a lock that its crash does not keep', async () => {
+test('after helm install, the lock of a crashed Pod is handed over, and helm uninstall keeps locks working', async () => {
   const { namespace } = world();
   await world().create('/api/v1', 'serviceaccounts', { metadata: { name: account } });
   const startedAt = Date.now();
@@ -107,7 +107,7 @@ test('one helm install, and a Pod has a lock that its crash does not keep', asyn
   expect(tested).toMatch(/\nlocked \d+/);
   for (const name of ['test', 'test-orders'])
     await world().deletePod(`${release}-leasehold-${name}`);
-  // By the role and the binding of the release, and with a ttl that shows soon whether it can renew.
+  // This Pod uses the release's role and binding. Its default TTL is short enough to reveal failed renewals soon.
   await runByTheChart('third', { LOCK: 'kept' });
   const [holding] = await world().story.until('its lock', ({ pod, event }) => {
     return pod === 'third' && event === 'holds';

@@ -7,16 +7,16 @@ import type { Line } from '../../harness/pods/story.ts';
 import { expectApart } from './succession.ts';
 import { useWorld } from './use-world.ts';
 
-/** On a machine that is busy with other tests, the API server may not answer for some seconds. */
+/** A longer TTL, because on a busy machine the API server may not respond for several seconds. */
 const PATIENT = 'lockServers[0].ttl=15s';
 
 const world = useWorld();
 
-/** Replaces all Pods of a Deployment, while the application locks, and says how that went. */
+/** Replaces all Pods of a Deployment while the application takes locks, and prints the throughput and longest wait. */
 async function replace(deployment: string): Promise<void> {
   const from = Date.now();
   await rollOut(world(), deployment);
-  // What they did in the last second.
+  // Wait for the statistics of the last second of the rollout.
   const until = Date.now();
   await world().story.until(
     'what was locked',
@@ -35,10 +35,10 @@ async function replace(deployment: string): Promise<void> {
   );
 }
 
-/** No Pod has lost a lock, and one after the other has held the one that all of them want. */
+/** Checks that no Pod has lost a lock, and that the holds of the shared lock never overlapped. */
 function expectSafe(): void {
   const { story } = world();
-  // The operator logs events, too: what it has taken from a dead server is no trouble.
+  // Check only application Pods. The operator's events about a dead server are expected.
   const trouble = story.lines.filter(
     ({ pod, event }) => pod.startsWith('app-') && /^(failed|lost|expired)$/.test(event),
   );
@@ -49,21 +49,21 @@ function expectSafe(): void {
   expectApart(holds);
 }
 
-test('an application locks by a lock server while all Pods of both are replaced', async () => {
+test('no lock is lost or held twice during rolling updates of the lock servers and the application', async () => {
   await beginOrders(world(), PATIENT);
   await replace(SERVERS);
   await replace('app');
   expectSafe();
 });
 
-test('an application locks on when a lock server is killed, and when one is deleted by force', async () => {
+test('no lock is lost or held twice when a lock server is killed or force-deleted', async () => {
   await beginOrders(world(), PATIENT);
   const [first = '', second = ''] = await serverPods(world());
   const killedAt = await world().killSupervised(first);
   const afterKill = await longestWait(world(), killedAt);
   const deletedAt = Date.now();
   await world().deletePodByForce(second);
-  // The kubelet gives it two seconds.
+  // The kubelet gives a force-deleted Pod two seconds to exit.
   await world().story.untilEnded([second]);
   const afterDeletion = await longestWait(world(), deletedAt);
   process.stdout.write(
@@ -74,7 +74,7 @@ test('an application locks on when a lock server is killed, and when one is dele
   expect(crash.pod).toBe(first);
 });
 
-test('people outside of the Pod network can ask it', async () => {
+test('leasehold ls can query a lock server from outside of the Pod network', async () => {
   await installOperator(world(), '--set', 'lockServers[0].name=orders');
   const words = ['ls', '-n', world().namespace, '--server', 'orders'];
   const environment = { KUBECONFIG: world().surroundings.kubeconfig };

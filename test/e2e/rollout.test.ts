@@ -6,7 +6,7 @@ import { useWorld } from './use-world.ts';
 
 const world = useWorld();
 
-test('a rolling update hands leadership on, one term after the other', async () => {
+test('a rolling update hands over the leadership without overlapping terms', async () => {
   await world().runDeployment('app', 'lead', 3);
   await world().story.untilTold('connected', 3);
   await world().story.untilTold('leads');
@@ -19,10 +19,10 @@ test('a rolling update hands leadership on, one term after the other', async () 
   });
   expect(old).not.toContain(leader);
   await world().story.until('its lead', ({ pod, event }) => pod === leader && event === 'leads');
-  // Each Pod tells by a stream of its own, the older ones perhaps later.
+  // Each Pod has its own log stream, and those of the old Pods may lag.
   await world().story.untilEnded(old);
 
-  // Whoever leads has told that it does, and all others that they have led.
+  // Wait until every term except the current one has logged its end.
   await world().story.untilTold('led', world().story.told('leads').length - 1);
   const terms = turnsIn(world(), 'leads', 'led');
   expect(terms.length).toBeGreaterThan(1);

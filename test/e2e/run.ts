@@ -1,7 +1,7 @@
 /**
- * `npm run e2e`: runs the suite on a cluster with nodes. With `--kind`, that is the cluster of `npm run kind`. Otherwise
- * it is the one of LEASEHOLD_E2E_KUBECONFIG, whose nodes have or can pull LEASEHOLD_E2E_IMAGE, or by default a node on
- * this machine. Other arguments go to vitest.
+ * `npm run e2e` runs the suite on a cluster with nodes, by default a single node on this machine. With `--kind`, it
+ * uses the cluster of `npm run kind`. With LEASEHOLD_E2E_KUBECONFIG, it uses that cluster, whose nodes must have or be
+ * able to pull LEASEHOLD_E2E_IMAGE. Other arguments are passed to vitest.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -22,9 +22,9 @@ const args = process.argv.slice(2);
 const image = 'leasehold.test/leasehold:e2e';
 const publicPython = 'docker.io/library/python:3-slim';
 const clientsImage = 'leasehold.test/clients:e2e';
-/** As docs/install.md has it: unpacked. */
+/** The limit for the unpacked image size that docs/install.md states. */
 const mostMegabytes = 200;
-/** Once interrupted, this cleans up and ends. */
+/** Aborts on SIGINT or SIGTERM. The script then cleans up and exits. */
 const interruption = new AbortController();
 const interrupted = interruption.signal;
 for (const signal of ['SIGINT', 'SIGTERM'] as const) {
@@ -41,14 +41,14 @@ async function startOnKind(directory: string): Promise<Surroundings> {
   return { ...tools, kubeconfig, image, python: publicPython };
 }
 
-/** @param ends - gets what is to be ended after the suite */
+/** @param ends - collects the resources to dispose of after the suite */
 async function start(
   directory: string,
   ends: AsyncDisposableStack,
 ): Promise<Omit<Surroundings, 'kubectl'>> {
   const { LEASEHOLD_E2E_KUBECONFIG: kubeconfig, LEASEHOLD_E2E_IMAGE: given } = process.env;
   if (kubeconfig !== undefined) {
-    // The chart asks for the repository and the tag.
+    // The chart needs the repository and the tag separately.
     if (given === undefined || !/^[^@]+:[^:/@]+$/.test(given)) {
       throw new ClusterUnavailableError(
         'set LEASEHOLD_E2E_IMAGE to an image that the nodes can pull, as REPOSITORY:TAG',
@@ -56,7 +56,7 @@ async function start(
     }
     return { kubeconfig, image: given, python: publicPython };
   }
-  // What is missing is said before anything takes its time.
+  // Report missing prerequisites before the slow builds start.
   await findHostPrograms();
   const builder = await findDaemonlessBuilder();
   const archive = await buildImage(builder, directory);
@@ -92,7 +92,7 @@ async function buildImage(builder: Builder, directory: string): Promise<string> 
 /** Runs the suite; resolves with its exit code. */
 async function runSuite(path: string, hasLocalNode: boolean): Promise<number> {
   const vitestArgs = args.filter((arg) => arg !== KIND_FLAG);
-  // That test freezes the kubelet.
+  // alive.test.ts freezes the kubelet, which is only possible on the local node.
   if (!hasLocalNode) vitestArgs.push('--exclude', '**/alive.test.ts');
   const vitest = spawn('vitest', ['run', '--project', 'e2e', ...vitestArgs], {
     stdio: 'inherit',

@@ -6,7 +6,7 @@ import { useWorld } from './use-world.ts';
 
 const world = useWorld();
 
-/** A Service by the label of the leader; returns its address. */
+/** Creates a Service that selects the leader label, and returns its cluster IP. */
 async function createService(): Promise<string> {
   const path = world().path('/api/v1', 'services');
   const { spec } = await world().client.expect<{ spec: { clusterIP: string } }>('POST', path, {
@@ -23,7 +23,7 @@ function labelled(): Promise<string[]> {
   return world().podsOf('leasehold.dev/leader=web');
 }
 
-/** Waits until nobody else has answered for some seconds on end. */
+/** Waits until all responses have come from this Pod for five consecutive seconds. */
 async function answersAlone(pod: string): Promise<void> {
   await eventually(`nobody but ${pod} that answers`, () => {
     const last = world().story.told('answered').slice(-5);
@@ -31,7 +31,7 @@ async function answersAlone(pod: string): Promise<void> {
   });
 }
 
-test('a Service reaches the leader, and goes on while all Pods are replaced', async () => {
+test('a Service routes to the leader, and no request fails twice during a rolling update', async () => {
   await installOperator(world(), '--set', 'operator.leaderLabel=true');
   const address = await createService();
   await world().runDeployment('web', 'serve', 3);
@@ -39,7 +39,7 @@ test('a Service reaches the leader, and goes on while all Pods are replaced', as
   await eventually('the label of the leader', async () => {
     return (await labelled()).join() === leader.pod;
   });
-  // Until the endpoints are there, too.
+  // Wait until the Service has a ready endpoint, too.
   await eventually('an endpoint', async () => {
     const slices = world().path('/apis/discovery.k8s.io/v1', 'endpointslices');
     const { items } = await world().client.expect<{
@@ -65,7 +65,7 @@ test('a Service reaches the leader, and goes on while all Pods are replaced', as
   process.stdout.write(
     `at ${String(perSecond)} a second to the leader's Service: ${String(requests)} requests, ${String(failed)} failed, ${String(failedTwice)} of them again; the slowest answer took ${String(slowestMs)} ms\n`,
   );
-  // However slow the machine: a tenth of the pace.
+  // Even a slow machine must reach a tenth of the target rate.
   expect(perSecond).toBeGreaterThan(10);
   expect(failedTwice).toBe(0);
 });

@@ -22,7 +22,7 @@ interface Patch {
   };
 }
 
-/** Runs a program in another language with such a sidecar. */
+/** Deploys a program in another language together with the sidecar from that patch. */
 async function deploy(
   name: string,
   replicas: number,
@@ -89,7 +89,7 @@ async function expectNoOverlap(): Promise<void> {
 
 test('Python programs with sidecars share a lock with Node, through a rolling update and a kill', async () => {
   const { story } = world();
-  // It hears that the sidecar has ended, while the program still relies on its last answer.
+  // The operator detects the sidecar's exit while the program still relies on the sidecar's last response.
   await installOperator(world());
   await installPython();
   await world().runDeployment('node', 'share', 1);
@@ -105,7 +105,7 @@ test('Python programs with sidecars share a lock with Node, through a rolling up
   const updatedAt = Date.now();
   const isOfNew = (line: { pod: string; event: string; at: number }): boolean =>
     isPython(line) && line.at > updatedAt && pods.includes(line.pod);
-  // Its sidecar is killed while it works.
+  // Kill the sidecar of a Pod while its program is using the lock.
   const [{ pod: victim }] = await story.until('a hold of a new Pod', isOfNew);
   const killedAt = await world().killContainer(victim);
   await story.until(

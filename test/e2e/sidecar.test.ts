@@ -23,7 +23,7 @@ async function deployment(): Promise<object> {
   ) as object;
 }
 
-/** What the sidecar of a Pod answers to a program in that Pod. */
+/** Returns the sidecar's response to a request from inside its Pod. */
 async function answerOf(pod: string): Promise<unknown> {
   const { kubectl, kubeconfig } = world().surroundings;
   const script = `fetch('http://127.0.0.1:4040/').then(async (it) => console.log(await it.text()))`;
@@ -32,7 +32,7 @@ async function answerOf(pod: string): Promise<unknown> {
   return JSON.parse((await promisify(execFile)(kubectl, words)).stdout);
 }
 
-test('a Python program beside a sidecar works in one Pod, and in the next when that is deleted', async () => {
+test('a Python program with a sidecar works only in the leader Pod, and fails over when that Pod is deleted', async () => {
   await world().createAccount('leasehold-example', applicationRules());
   await world().create('/api/v1', 'configmaps', {
     metadata: { name: 'reports' },
@@ -53,6 +53,6 @@ test('a Python program beside a sidecar works in one Pod, and in the next when t
   await world().story.untilEnded([first]);
   const timeOf = (text: string): number => Number(sends.exec(text)?.[1]);
   const last = world().story.lines.findLast(({ pod, text }) => pod === first && sends.test(text));
-  // One node, one clock. The last answer to the first program counted for so many seconds.
+  // Both Pods share the node's clock. The first program could rely on its last response for 5 seconds.
   expect(timeOf(next.text)).toBeGreaterThan(timeOf(last?.text ?? '') + 4.9);
 });

@@ -2,7 +2,7 @@ import { expect } from 'vitest';
 import type { Line } from '../../harness/pods/story.ts';
 import type { World } from '../../harness/pods/world.ts';
 
-/** So long that on a slow machine, too, what passes a lock on comes before it. */
+/** Long enough that, even on a slow machine, the lock is handed over before the TTL expires. */
 export const LONG_TTL = { TTL: '120s' };
 
 /** Two Pods: one holds the lock, one waits for it. */
@@ -17,7 +17,7 @@ export async function holderAndWaiter(
   return { holder, waiter: 'second' };
 }
 
-/** Whoever holds the lock after `holder`. */
+/** Waits for the next holder of the lock after `holder`. */
 export async function nextHolder(world: World, holder: Line): Promise<Line> {
   const [next] = await world.story.until(
     'a next holder',
@@ -26,15 +26,15 @@ export async function nextHolder(world: World, holder: Line): Promise<Line> {
   return next;
 }
 
-/** No client has found a session dead by its silence: the ttl has decided nothing. */
+/** Checks that no client revoked an expired session, so no handover relied on the TTL. */
 export function expectNoTtl(world: World): void {
   expect(world.story.told('session-revoked')).toEqual([]);
 }
 
-/** A hold or a term: its fencing token, and from when until when somebody relied on it. */
+/** A hold or a term: its fencing token, and the interval in which the holder relied on it. */
 export type Turn = readonly [fence: string, from: number, until: number];
 
-/** Those of the example application, by what it tells of their beginnings and ends. */
+/** Builds the turns from the start and end events that the test application has logged. */
 export function turnsIn({ story }: World, beginning: string, end: string): Turn[] {
   const ends = new Map(story.told(end).map(({ fence, at }) => [fence, at]));
   return story
@@ -43,7 +43,7 @@ export function turnsIn({ story }: World, beginning: string, end: string): Turn[
     .sort(([a], [b]) => (BigInt(a) < BigInt(b) ? -1 : 1));
 }
 
-/** One node, one clock: each turn has ended before the next one begins. */
+/** Checks that each turn ended before the next one began. All Pods share the node's clock. */
 export function expectApart(turns: readonly Turn[]): void {
   for (const [index, [fence, from]] of turns.slice(1).entries()) {
     const [before, , until] = turns[index] ?? ['', 0, Infinity];

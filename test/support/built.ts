@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 
 const ROOT = join(import.meta.dirname, '../..');
-/** What the build reads. */
+/** The inputs of the build. */
 const SOURCES = ['src/**', 'scripts/{build,page}.ts', 'package-lock.json'];
 
 /** The last build of this checkout. */
@@ -23,7 +23,7 @@ export async function buildIfChanged(): Promise<void> {
   }
 }
 
-/** When a file was changed last; never, if it is not there. */
+/** Returns a file's modification time, or 0 if the file does not exist. */
 function changed(file: string): number {
   return statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? 0;
 }

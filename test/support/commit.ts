@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 
-/** The commit that runs, for reports; `-dirty` where files were changed since. */
+/** Returns the current commit for reports, with `-dirty` appended if there are uncommitted changes. */
 export function commit(): string {
   try {
     const options = { cwd: import.meta.dirname, encoding: 'utf8', stdio: 'pipe' } as const;

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { beforeAll } from 'vitest';
 
 /**
- * A directory for the tests of one file, or of one `describe`.
+ * Creates a temporary directory for the tests of one file or one `describe`.
  *
- * @returns the path of a name in it
+ * @returns a function that resolves a file name in that directory
  */
 export function useDirectory(): (name?: string) => string {
   let directory = '';

@@ -1,4 +1,4 @@
-/** For vitest's `setupFiles`. */
+/** Kills leftover programs after each test file. Listed in vitest's `setupFiles`. */
 import { afterAll } from 'vitest';
 import { Program } from '../../harness/process/program.ts';
 

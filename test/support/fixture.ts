@@ -10,7 +10,7 @@ import { LONG_TERM, LONG_TTL } from '../../harness/util/durations.ts';
 import { leasePath, readLease } from '../../harness/cluster/helpers.ts';
 import { Program, type Finished } from '../../harness/process/program.ts';
 
-/** What runs beside applications needs no more than they do. The others look and mend. */
+/** The commands that run with an application's permissions. The others inspect and repair, and run as the admin. */
 const OF_APPLICATIONS = new Set(['elect', 'exec', 'run', 'sidecar']);
 
 /** Replace the default durations of a command, unless the test sets one of these flags. */
@@ -26,7 +26,7 @@ const LONG_DURATIONS: Readonly<Record<string, Readonly<Record<string, string>>>>
 
 type Fixture = Awaited<ReturnType<typeof createFixture>>;
 
-/** A namespace of its own, and the program in it. */
+/** Creates a namespace, and helpers that run the CLI in it. */
 async function createFixture() {
   const cluster = await sharedCluster();
   const namespace = await cluster.createNamespace();
@@ -35,13 +35,13 @@ async function createFixture() {
   const application = { KUBECONFIG: await applicationKubeconfig(cluster, namespace) };
   let files = 0;
 
-  /** Starts a command in the namespace, unless the words name another one. */
+  /** Starts a command in the fixture's namespace, unless the arguments name another one. */
   const start = (...words: readonly string[]): Program => {
     const [command = '', ...rest] = words;
     const user = OF_APPLICATIONS.has(command) ? application : environment;
     const durations = Object.entries(LONG_DURATIONS[command] ?? {});
     const defaults = durations.some(([flag]) => rest.includes(flag)) ? [] : durations.flat();
-    // The command's own words begin after `--`: options go before that.
+    // Insert the options first, because everything after `--` belongs to the wrapped command.
     return Program.start([command, '-n', namespace, ...defaults, ...rest], user);
   };
   const run = (...words: readonly string[]): Promise<Finished> => start(...words).finished;
@@ -52,7 +52,7 @@ async function createFixture() {
     return start('server', name, ...ports, ...options);
   };
 
-  /** A file with this text, such as a kubeconfig. */
+  /** Writes a temporary file, such as a kubeconfig, and returns its path. */
   const file = async (text: string): Promise<string> => {
     files += 1;
     const path = join(directory, `file-${String(files)}`);
@@ -70,14 +70,14 @@ async function createFixture() {
     serve,
     file,
 
-    /** The kubeconfig file of a user with these rules in the namespace, and nothing else. */
+    /** Returns the path of a kubeconfig for a user who has only these permissions in the namespace. */
     async user(name: string, rules: readonly PolicyRule[]): Promise<string> {
       await cluster.grant(namespace, { kind: 'User', name }, rules);
       const user = await cluster.clientCertificate(name);
       return kubeconfigFile(cluster, `${namespace}.${name}`, user);
     },
 
-    /** A Pod of the namespace whose ServiceAccount has these rights. */
+    /** Creates a Pod in the namespace whose ServiceAccount has these permissions. */
     async pod(
       name: string,
       serviceAccount: string,
@@ -88,7 +88,7 @@ async function createFixture() {
       return podOf(cluster, namespace, name, serviceAccount);
     },
 
-    /** What a command prints for programs. It has to end with this code. */
+    /** Runs a command with `-o json`, checks its exit code and returns the parsed output. */
     async json<T = Record<string, unknown>>(code: number, ...words: readonly string[]): Promise<T> {
       const finished = await run(...words, '-o', 'json');
       expect(finished, finished.errors).toMatchObject({ code });
@@ -98,10 +98,10 @@ async function createFixture() {
     create: (lease: Pick<Lease, 'spec'> & { readonly metadata: object }): Promise<Lease> =>
       cluster.expect<Lease>('POST', leasePath(namespace), lease),
 
-    /** Undefined when there is none. */
+    /** Returns undefined if the Lease does not exist. */
     lease: (name: string): Promise<Lease | undefined> => readLease(cluster, namespace, name),
 
-    /** Fails when there is none. */
+    /** Throws if the Lease does not exist. */
     mustLease: (name: string): Promise<Lease> =>
       cluster.expect<Lease>('GET', leasePath(namespace, name)),
 
@@ -109,7 +109,7 @@ async function createFixture() {
       await cluster.expect('DELETE', leasePath(namespace, name));
     },
 
-    /** How many wait for a lock. */
+    /** Returns the number of waiters for a lock. */
     async waiters(lock: string): Promise<number> {
       const { annotations = {} } = (await readLease(cluster, namespace, lock))?.metadata ?? {};
       return Object.keys(annotations).filter((key) => key.startsWith('queue.')).length;
@@ -133,7 +133,7 @@ async function createFixture() {
   };
 }
 
-/** A fixture for each test, so that none meets what another one has left. */
+/** Creates a fresh fixture for each test, so that tests cannot affect each other. */
 export function useFixture(): () => Fixture {
   return fixtureFrom(beforeEach);
 }

@@ -5,13 +5,13 @@ import type { AddressInfo } from 'node:net';
 import type { ClusterAccess } from '../../harness/cluster/access.ts';
 import { PortForwarding } from '../../harness/cluster/port-forwarding.ts';
 
-/** A cluster as a laptop sees it: its Pods can only be reached through the API server. */
+/** A cluster as seen from outside, where Pods can only be reached through the API server. */
 export interface Outside extends AsyncDisposable {
   readonly url: string;
   readonly forwarding: PortForwarding;
 }
 
-/** Passes all requests on to the cluster, as its administrator, and forwards ports itself. */
+/** Starts a proxy that forwards all requests to the cluster as the admin, and emulates port forwarding itself. */
 export async function outsideOf(cluster: ClusterAccess): Promise<Outside> {
   const pass = (request: IncomingMessage, response: ServerResponse): void => {
     const { method, headers } = request;

@@ -1,7 +1,9 @@
 import { join } from 'node:path';
 import { pinnedVersion } from '../../../harness/cluster/binaries.ts';
 
-/** Releases of API servers before the one that all tests use, which is pinned in harness/cluster/go.mod. */
+/**
+ * The older Kubernetes releases to test. The newest release, which all other tests use, is in harness/cluster/go.mod.
+ */
 const OLDER_KUBERNETES = [
   '1.30.14',
   '1.31.14',
@@ -11,14 +13,14 @@ const OLDER_KUBERNETES = [
   '1.35.12',
   '1.36.8',
 ];
-/** On etcd 3.5 many clusters still run, and some of their API servers read it in other ways. */
+/** Many clusters still run etcd 3.5, and some API server versions read from it differently. */
 const OLDER_ETCD = { version: '3.5.12', under: ['1.34', '1.36'] };
-/** What k3s keeps its objects with. */
+/** The storage backend of k3s. */
 const KINE = { version: '0.17.6', under: ['1.36'] };
 
 type StorageKind = 'etcd' | 'kine';
 
-/** An API server and what it keeps its objects in. */
+/** An API server version and a storage backend. */
 export interface Pair {
   /** Such as `1.36/etcd-3.5`. */
   readonly name: string;
@@ -52,10 +54,10 @@ function minorOf(version: string): string {
 }
 
 /**
- * The pairs that these words name, in the order of the words; all of them for no words. `1.36` names each
- * pair of that API server.
+ * Selects pairs by name, in the given order, or all pairs if no name is given. A version such as `1.36` selects every
+ * pair with that API server.
  *
- * @throws TypeError for a word that names none
+ * @throws TypeError if a name matches no pair
  */
 export function choosePairs(pairs: readonly Pair[], words: readonly string[]): readonly Pair[] {
   if (words.length === 0) return pairs;

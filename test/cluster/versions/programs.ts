@@ -84,7 +84,7 @@ async function findKine(version: string): Promise<string> {
   );
 }
 
-/** Builds a program of a module that the project does not pin, unless it is there. */
+/** Builds a program from a module version that the project does not pin, unless the program is already cached. */
 async function buildOf(module: GoModule, build: Omit<GoBuild, 'module'>): Promise<string> {
   if (await isExecutable(build.output)) return build.output;
   const directory = `${build.output}.module`;

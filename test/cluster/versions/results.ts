@@ -3,16 +3,16 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Suite } from './suites.ts';
 
-/** What a suite said of a pair. */
+/** The result of one suite on one pair. */
 export interface Result {
-  /** The state of the project that was tested. */
+  /** The commit that was tested. */
   readonly commit: string;
   readonly passed: number;
-  /** Names of tests. */
+  /** The names of the failed tests. */
   readonly failed: readonly string[];
 }
 
-/** The last results of each pair, by its name. */
+/** The latest results, keyed by the name of the pair. */
 export type Results = Readonly<Record<string, Readonly<Partial<Record<Suite, Result>>>>>;
 
 const path = join(import.meta.dirname, 'results.json');
@@ -25,7 +25,7 @@ export async function writeResults(results: Results): Promise<void> {
   await writeFile(path, `${JSON.stringify(results, undefined, 2)}\n`);
 }
 
-/** The commit that is tested; `-dirty` where something that matters was changed since. */
+/** Returns the commit under test, with `-dirty` appended if relevant files have uncommitted changes. */
 export function testedCommit(): string {
   const { stdout } = git('rev-parse', '--short', 'HEAD');
   return hasChangedSince('HEAD') ? `${stdout.trim()}-dirty` : stdout.trim();

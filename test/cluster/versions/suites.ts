@@ -6,7 +6,7 @@ import { ClusterProcessError } from '../../../harness/cluster/errors.ts';
 import type { Pair } from './pairs.ts';
 import { type Result, testedCommit } from './results.ts';
 
-/** What an API server or its storage could break, the fastest first. */
+/** The suites that depend on the API server or its storage, fastest first. */
 export const SUITES = ['conformance', 'guard', 'real'] as const;
 
 /** The folders with the tests of each suite. */
@@ -30,9 +30,9 @@ export interface Report {
 }
 
 /**
- * Runs a suite on a pair, whose programs are in `assets`.
+ * Runs a suite on a pair whose binaries are in `assets`.
  *
- * @param log - a file for what it prints
+ * @param log - the file that receives the suite's output
  */
 export async function runSuite(
   suite: Suite,
@@ -55,7 +55,7 @@ export async function runSuite(
       env: {
         ...environment,
         KUBEBUILDER_ASSETS: assets,
-        // Such as `etcd-3.5` of `1.36/etcd-3.5`.
+        // For example, `etcd-3.5` for the pair `1.36/etcd-3.5`.
         LEASEHOLD_TEST_STORAGE: pair.name.split('/')[1],
       },
       stdio: ['ignore', output.fd, output.fd],
@@ -70,11 +70,11 @@ export async function runSuite(
   return { ...found, commit };
 }
 
-/** What a report says, with the name of each test that failed. */
+/** Extracts the number of passed tests and the names of the failed tests from a report. */
 export function outcomeOf({ testResults }: Report): Omit<Result, 'commit'> {
   const tests = testResults.flatMap(({ assertionResults }) => assertionResults);
   const failed = tests.filter(({ status }) => status === 'failed');
-  // A file can fail without a test that does: when it cannot be loaded, or in what it does before them.
+  // A file can fail without a failed test, if it cannot be loaded or its setup fails.
   const files = testResults.filter(
     (file) =>
       file.status === 'failed' && !file.assertionResults.some(({ status }) => status === 'failed'),

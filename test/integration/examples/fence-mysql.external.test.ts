@@ -79,7 +79,7 @@ function defineTests(installation: Installation): void {
     );
   });
 
-  it('refuses late writes, and those without a token', async () => {
+  it('rejects writes with a stale token or without a token', async () => {
     const [before, after, observer] = [connect(), connect(), connect()];
     const scripts = [
       await script('mysql', '--table', 'prices'),
@@ -156,7 +156,7 @@ function defineTests(installation: Installation): void {
       }
     });
 
-    it('refuses a token that the table cannot store', async () => {
+    it('rejects a token that the table cannot store', async () => {
       install(await script('mysql', '--table', 'prices'));
       sql('alter table leasehold_fences modify token bigint not null');
       expect(() => writePrice(LARGE.current)).toThrow(/Out of range|does not fit/);

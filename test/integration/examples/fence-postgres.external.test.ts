@@ -34,7 +34,7 @@ needs(POSTGRES).describe('leasehold fence postgres', () => {
     pipe('psql', [url(), '--quiet', '--set=ON_ERROR_STOP=1'], text);
   }
 
-  it('refuses late writes, and lets a new holder see all earlier ones', async () => {
+  it('rejects writes with a stale token, and lets a new holder see all earlier writes', async () => {
     const [before, after, observer] = [await connect(), await connect(), await connect()];
     await observer.query('create table prices (price int); insert into prices values (1)');
     psql(await script('postgres', '--table', 'prices'));
@@ -47,7 +47,7 @@ needs(POSTGRES).describe('leasehold fence postgres', () => {
       const show = (client: Client, shown: bigint) =>
         client.query("select leasehold.fence('prices', $1)", [shown]);
 
-      // The old holder was frozen in its transaction. The new one waits for the end of that.
+      // The old holder is frozen inside its transaction. The new holder waits for that transaction to end.
       await before.query(begin);
       await show(before, token);
       await after.query(begin);
@@ -72,7 +72,7 @@ needs(POSTGRES).describe('leasehold fence postgres', () => {
         expect(await shown).toBeUndefined();
       }
 
-      // Began before the new holder has written, and comes later.
+      // The old holder's transaction starts before the new holder's write, and presents its token after that write.
       await before.query(begin);
       const { rows } = await before.query<{ price: number }>('select price from prices');
       await after.query('update prices set price = price * 10');
@@ -93,7 +93,7 @@ needs(POSTGRES).describe('leasehold fence postgres', () => {
     }
   });
 
-  it('refuses writes without a token, until it is removed', async () => {
+  it('rejects writes without a token until the protection is removed', async () => {
     const client = await connect();
     const table = `"Odd ""table"" 'of' ours"`;
     await client.query(`create schema s; create table s.${table} (n int)`);
@@ -115,7 +115,7 @@ needs(POSTGRES).describe('leasehold fence postgres', () => {
     await client.query("select leasehold.fence('o''clock', 7)");
     await expect(client.query(writes.join(';'))).rejects.toThrow(NO_TOKEN);
 
-    // A role that may only write to the table, and a second run of the script by a driver.
+    // Run the script again through a driver, and use a role that may only write to the table.
     await client.query(text);
     await client.query(
       `create role app; grant usage on schema s to app; grant all on s.${table} to app`,
@@ -130,7 +130,7 @@ needs(POSTGRES).describe('leasehold fence postgres', () => {
     await client.query(writes.join(';'));
   });
 
-  it('knows the lock of each row', async () => {
+  it('requires the token of the matching lock for each row', async () => {
     const client = await connect();
     await client.query('create table account (id serial, balance int)');
     psql(await script('postgres', '--table', 'account', '--lock', 'account-{id}'));
@@ -221,7 +221,7 @@ needs(POSTGRES).describe('leasehold fence postgres', () => {
       await client.query(`${writesTo('leaf').join(';')}; truncate prices`);
     });
 
-    it('protects a later partition: its rows at once, TRUNCATE after another run', async () => {
+    it('protects the rows of a new partition immediately, and TRUNCATE after the script is run again', async () => {
       const client = await connect();
       await client.query('create table prices (id int, price int) partition by range (id)');
       const text = await script('postgres', '--table', 'prices', '--lock', lock);
@@ -236,7 +236,7 @@ needs(POSTGRES).describe('leasehold fence postgres', () => {
     });
   });
 
-  describe('on a database with the released script', () => {
+  describe('when upgrading a database that has the released script', () => {
     beforeEach(() => {
       psql(`create table prices (id int, price int) partition by range (id);
         create table prices_1 partition of prices default; insert into prices values (1, 1);
@@ -273,7 +273,7 @@ needs(POSTGRES).describe('leasehold fence postgres', () => {
       await expect(show(LARGE.stale)).rejects.toThrow(/^stale/);
     });
 
-    it('protects the partitions, also one that had a script of its own', async () => {
+    it('protects the partitions, including one that was protected separately', async () => {
       const client = await connect();
       psql(`create table prices_2 partition of prices for values from (10) to (20);
         insert into prices_2 values (10, 1);

@@ -40,11 +40,11 @@ async function startRedisCluster(): Promise<number[]> {
 }
 
 needs(REDIS).describe('leasehold fence redis', () => {
-  it('runs no command with an old token', async () => {
+  it('rejects commands with a stale token', async () => {
     const server = await startRedis();
     onTestFinished(() => server[Symbol.asyncDispose]());
     const redis = new Redis(server.port);
-    // It may be faster than the server, and then tries again.
+    // The client retries until the server listens.
     redis.on('error', () => undefined);
     onTestFinished(() => {
       redis.disconnect();
@@ -56,7 +56,7 @@ needs(REDIS).describe('leasehold fence redis', () => {
       redis.fcall('leasehold_fence', 2, 'fence:prices', 'prices', token, ...command);
 
     expect(await write('9007199254740992', 'SET', 'prices', '17')).toBe('OK');
-    // Too large for a double, which would not tell them apart.
+    // These two tokens would be equal as doubles.
     expect(await write('9007199254740993', 'SET', 'prices', '18')).toBe('OK');
     await expect(write('9007199254740992', 'SET', 'prices', '19')).rejects.toThrow(
       'STALE fencing token 9007199254740992: 9007199254740993 has been used since (fence:prices)',

@@ -11,7 +11,7 @@ export const LARGE = {
 
 const outputs = new Map<string, string>();
 
-/** What `leasehold fence` prints. */
+/** Returns the output of `leasehold fence`. */
 export async function script(...words: readonly string[]): Promise<string> {
   const key = JSON.stringify(words);
   const cached = outputs.get(key);
@@ -30,7 +30,7 @@ export function releasedScript(database: 'postgres' | 'mysql'): string {
   return readFileSync(new URL(`released/fence-${database}.sql`, import.meta.url), 'utf8');
 }
 
-/** The statements by which scripts can be undone, as their comments have them. */
+/** Extracts the uninstall statements from the comments of the scripts. */
 export function removal(...texts: readonly string[]): string {
   const pattern = /^--.*?((?:(?:DROP|CALL) [^;\n]+; ?)+)$/gm;
   const found = texts.flatMap((text) => [...text.matchAll(pattern)]);

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { Program } from '../../../harness/process/program.ts';
 
-it('refuses what would make no script', async () => {
+it('leasehold fence exits with a usage error for invalid arguments', async () => {
   const wrong = [
     'redis --table prices',
     'mysql --table shop.prices',
@@ -16,7 +16,7 @@ it('refuses what would make no script', async () => {
   for (const run of await Promise.all(runs)) expect(run).toMatchObject({ code: 64, output: '' });
 });
 
-it('no example or page declares a 64-bit column for tokens', () => {
+it('no example or documentation page declares a 64-bit column for fencing tokens', () => {
   const root = join(import.meta.dirname, '../../..');
   const files = globSync('{docs,examples}/**/*.{md,prisma,sql,ts}', { cwd: root });
   expect(files).toContain(join('examples', 'coupons', 'schema.sql'));

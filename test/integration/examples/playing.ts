@@ -11,7 +11,7 @@ const RUN = fileURLToPath(new URL('../../../examples/run.ts', import.meta.url));
 
 type OnTestFinished = TestContext['onTestFinished'];
 
-/** Plays an example to its end, and returns what it has printed; it leaves nothing behind. */
+/** Runs an example to completion, checks that it leaves no files behind, and returns its output. */
 export async function played(example: string, onTestFinished: OnTestFinished): Promise<string> {
   const { program, directory } = await started(example, onTestFinished);
   const { code, output, errors } = await program.finished;
@@ -21,8 +21,8 @@ export async function played(example: string, onTestFinished: OnTestFinished): P
 }
 
 /**
- * Starts an example, with its files in a directory that goes with the test. It runs on an API server of its own, as in
- * the README, where the tests run on the embedded one, and else in a namespace of the tests' cluster.
+ * Starts an example in a temporary directory that is removed after the test. If the tests use the embedded API server,
+ * the example starts its own, as in the README. Otherwise it runs in a namespace of the test cluster.
  */
 export async function started(
   example: string,
@@ -30,10 +30,10 @@ export async function started(
 ): Promise<{ program: Program; directory: string }> {
   const directory = await mkdtemp(join(tmpdir(), 'leasehold-examples-test-'));
   onTestFinished(() => rm(directory, { recursive: true, force: true }));
-  // PostgreSQL runs as a user of its own, and has its files in there.
+  // PostgreSQL runs as a separate user and needs access to its files in this directory.
   await chmod(directory, 0o755);
   const KUBECONFIG = isEmbedded ? '' : await kubeconfigFile(directory, onTestFinished);
-  // Beside other tests, a process may stall for seconds before the moment at which it is to fail.
+  // Use a longer TTL: while other tests run, a process may stall for seconds before its fault is injected.
   const environment = { TMPDIR: directory, KUBECONFIG, SHORT_TTL: '10s' };
   const program = Program.spawn(process.execPath, [RUN, example], environment);
   onTestFinished(() => void program.child.kill('SIGKILL'));

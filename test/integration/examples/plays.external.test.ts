@@ -2,16 +2,16 @@ import { describe, expect } from 'vitest';
 import { installed, needs, POSTGRES, REDIS, type Requirement } from '../../support/conditions.ts';
 import { played } from './playing.ts';
 
-/** @param check - gets what the example has printed */
+/** @param check - receives the example's output */
 function plays(example: string, requirement: Requirement, check: (output: string) => void): void {
   describe.concurrent(example, () => {
-    needs(requirement).test('prints the expected results', async ({ onTestFinished }) => {
+    needs(requirement).test('the example exits cleanly and prints the expected results', async ({ onTestFinished }) => {
       check(await played(example, onTestFinished));
     });
   });
 }
 
-// A flash sale sells what there is.
+// A flash sale does not oversell if it uses a lock and a fencing token.
 plays('coupons', POSTGRES, (output) => {
   expect(output).toMatch(/^naive\.ts +sold \d+: OVERSOLD by /m);
   expect(output).toMatch(/^locked\.ts +sold 40: as many as there are$/m);
@@ -21,11 +21,11 @@ plays('coupons', POSTGRES, (output) => {
   );
 });
 
-// One of many makes what has expired.
+// Only one process recomputes an expired cache entry.
 plays('cache', REDIS, (output) => {
   const made = [...output.matchAll(/^(\w+\.ts, [\w ]+?) {2,}.* reports made: (\d+)$/gm)];
   expect(made.map(([, what, times]) => [what, Number(times)])).toEqual([
-    // Each of them, or each but those who came late.
+    // Without a lock, every request recomputes the entry, except those that arrive after it is cached.
     ['naive.ts, nothing cached', expect.toSatisfy((times: number) => times > 1)],
     ['naive.ts, expired', expect.toSatisfy((times: number) => times > 1)],
     ['main.ts, nothing cached', 1],
@@ -38,7 +38,7 @@ plays('cache', REDIS, (output) => {
   );
 });
 
-// One replica migrates, and another one goes on when it dies.
+// One replica migrates, and another one continues when the first dies.
 plays('migration', POSTGRES, (output) => {
   expect(output).toMatch(/^replica-1 {2}IS KILLED in the middle$/m);
   const migrating = [...output.matchAll(/^(replica-\d) {2}version (\d): /gm)];
@@ -55,7 +55,7 @@ plays('migration', POSTGRES, (output) => {
   expect(output).toMatch(/^replica-5 has asked nobody for a lock$/m);
 });
 
-// Each day has one report, whoever dies or comes late.
+// Each day gets exactly one report, even if Pods are killed or frozen.
 plays('scheduled-job', POSTGRES, (output) => {
   expect(output).toMatch(/^pod-1 {2}IS KILLED in the middle$/m);
   expect(output).toMatch(/^pod-2 {2}IS FROZEN in the middle$/m);
@@ -70,7 +70,7 @@ plays('scheduled-job', POSTGRES, (output) => {
   expect({ reports, told }).toEqual({ reports: count, told: sales });
 });
 
-// Each invoice is sent once, although a frozen process asks for one again.
+// Each invoice is sent once, although a frozen process repeats a request.
 plays('send-once', POSTGRES, (output) => {
   expect(output).toMatch(/^pod-1 {2}IS FROZEN in the middle$/m);
   expect(output).toMatch(/^pod-2 {2}sends invoice 2$/m);
@@ -78,7 +78,7 @@ plays('send-once', POSTGRES, (output) => {
   expect(output).toMatch(/^5 invoices, 6 requests, 5 e-mails$/m);
 });
 
-// No money is lost between two databases, whoever dies or comes late.
+// No money is lost between two databases, even if a process is killed or frozen.
 plays('transfer', POSTGRES, (output) => {
   expect(output).toMatch(/^naive\.ts, .* killed halfway +390 of 400: \w+\/\d HAS 10 TOO LITTLE$/m);
   const completed = '400 of 400: each account is right; completed by another';
@@ -88,7 +88,7 @@ plays('transfer', POSTGRES, (output) => {
   );
 });
 
-// Each order is sent once and in its turn, while consumers come, go, freeze and die.
+// Each order is sent once and in sequence, while consumers start, stop, freeze and crash.
 plays('sharded-consumer', POSTGRES, (output) => {
   for (const [name, fate] of [
     ['consumer-3', 'FROZEN'],
@@ -105,7 +105,7 @@ plays('sharded-consumer', POSTGRES, (output) => {
   expect(output).toMatch(/^(\d+) orders, \1 parcels, 0 before an earlier one$/m);
 });
 
-// A repeated job is skipped while another worker still runs it, and ends before its worker.
+// A repeating job is skipped while another worker still runs it, and a stopping worker finishes its job.
 plays('bullmq', REDIS, (output) => {
   expect(output).toMatch(/^worker-\d {2}skips a job: another one still runs$/m);
   const [, told = ''] = /^(worker-\d) is told to end \(SIGTERM\)$/m.exec(output) ?? [];
@@ -114,14 +114,14 @@ plays('bullmq', REDIS, (output) => {
   expect(makers.some(([, name]) => name !== told)).toBe(true);
 });
 
-// One replica runs the migrations of Prisma, and all serve afterwards.
+// One replica runs the Prisma migrations, and all replicas serve afterwards.
 plays('prisma', POSTGRES, (output) => {
   expect(output.match(/runs prisma migrate deploy$/gm)).toHaveLength(1);
   expect(output.match(/^replica-\d {2}serves$/gm)).toHaveLength(3);
   expect(output).toMatch(/^2 migrations were applied$/m);
 });
 
-// A program in another language works in one Pod, and then in the next.
+// A program in another language works in one Pod, and then fails over to the next.
 plays('sidecar', installed('python3'), (output) => {
   const reports = [...output.matchAll(/^(reports-\d) program: sends the report of ([\d.]+)$/gm)];
   const times = (name: string): number[] =>
@@ -129,6 +129,6 @@ plays('sidecar', installed('python3'), (output) => {
   const [first, second] = [times('reports-1'), times('reports-2')];
   expect(first.length).toBeGreaterThan(0);
   expect(second.length).toBeGreaterThan(0);
-  // Its last answer counted until then.
+  // The first program could rely on its last response for 5 seconds.
   expect(Math.min(...second)).toBeGreaterThan(Math.max(...first) + 4.9);
 });

@@ -1,8 +1,7 @@
 import { expect, test } from 'vitest';
 import { played } from './playing.ts';
 
-// Express and Fastify answer requests that hold locks before they end, and end in time.
-test.concurrent('shutdown', async ({ onTestFinished }) => {
+test.concurrent('the shutdown example finishes requests that hold locks, and exits within its deadline', async ({ onTestFinished }) => {
   const output = await played('shutdown', onTestFinished);
   for (const framework of ['express', 'fastify']) {
     const lines = output.split('\n').filter((line) => line.startsWith(`${framework}  `));
@@ -15,7 +14,7 @@ test.concurrent('shutdown', async ({ onTestFinished }) => {
       'sends an invoice',
       'has sent the invoice',
       'ends',
-      // The work would take a minute.
+      // In the second run, the work would take a minute and is aborted.
       expect.stringMatching(/^serves /),
       'sends an invoice',
       'accepts no more requests',
@@ -31,8 +30,7 @@ test.concurrent('shutdown', async ({ onTestFinished }) => {
   ]);
 });
 
-// No change of an order is lost under locks of a lock server.
-test.concurrent('orders', async ({ onTestFinished }) => {
+test.concurrent('the orders example loses no update when it uses a lock server', async ({ onTestFinished }) => {
   const output = await played('orders', onTestFinished);
   expect(output).toMatch(/^main\.ts +3000 of 3000 items are there$/m);
 });

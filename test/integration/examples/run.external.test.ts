@@ -3,9 +3,9 @@ import { startDatabase } from '../../../examples/stage/database.ts';
 import { Stage } from '../../../examples/stage/stage.ts';
 import { needs, POSTGRES } from '../../support/conditions.ts';
 
-// Those who wait for the lock are refused then, and that must not end the process under the one who has it.
+// SIGTERM rejects the waiting calls. That must not end the process while another call still holds the lock.
 needs(POSTGRES).test(
-  'a shop that is told to end gives a coupon to whom it has charged',
+  'on SIGTERM, the coupons example still gives a coupon to every buyer it has charged',
   async () => {
     await using stage = await Stage.start();
     const database = await startDatabase(stage);

@@ -7,7 +7,7 @@ import { isEmbedded } from '../../../harness/cluster/shared.ts';
 import { onlyIf } from '../../support/conditions.ts';
 import { played, started } from './playing.ts';
 
-test('says which examples there are', async () => {
+test('npm run example lists the available examples if the name is invalid', async () => {
   const pages = globSync('*/README.md', { cwd: join(import.meta.dirname, '../../../examples') });
   const names = pages.map((page) => dirname(page)).toSorted();
   expect(names).toContain('coupons');
@@ -20,7 +20,7 @@ test('says which examples there are', async () => {
 });
 
 for (const signal of ['SIGINT', 'SIGKILL'] as const) {
-  onlyIf(isEmbedded).test(`leaves nothing behind after ${signal}`, async () => {
+  onlyIf(isEmbedded).test(`an example leaves no processes or files behind after ${signal}`, async () => {
     const { program, directory } = await started('leader-service', onTestFinished);
     await program.printed(/^ {2}ticket /m);
     const pids = childrenOf(program.pid);
@@ -32,8 +32,8 @@ for (const signal of ['SIGINT', 'SIGKILL'] as const) {
   });
 }
 
-// On another API server its Pods would be nobody's to run: test/e2e has a Service there.
-onlyIf(isEmbedded).test('the Service of a leader follows it', async () => {
+// This example fakes its Pods in the embedded API server. test/e2e tests a Service on a real cluster.
+onlyIf(isEmbedded).test('the Service in the leader-service example routes to the new leader after a failover', async () => {
   const output = await played('leader-service', onTestFinished);
   const tickets = [...output.matchAll(/^ {2}ticket (\d+)\.(\d+) from (tickets-\d)$/gm)];
   expect(tickets.map(([, , number]) => number)).toEqual(['1', '2', '3', '1', '2', '3']);

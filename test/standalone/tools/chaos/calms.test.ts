@@ -20,19 +20,19 @@ function calms(...stalls: [at: number, until: number, target?: string][]): numbe
   return calmsOf(evidence).map(({ from, dueAt, until }) => [from, dueAt, until]);
 }
 
-test('a calm lasts from one storm to the next, and all is due in time', () => {
+test('a calm period lasts from one storm to the next, and has a recovery deadline', () => {
   expect(calms()).toEqual([
     [5_000, 5_000 + limit, 20_000],
     [25_000, 25_000 + limit, Infinity],
   ]);
 });
 
-test('time in which the machine stood still is given back, once', () => {
+test('machine stalls extend the recovery deadline, and overlapping stalls count once', () => {
   const [first] = calms([6_000, 6_300], [6_100, 6_400], [30_000, 30_400]);
   expect(first).toEqual([5_000, 5_000 + limit + 400, 20_000]);
 });
 
-test('it begins again after what may have cost a session, of one worker too', () => {
+test('a calm period restarts after a stall that may expire a session, even if only one worker stalled', () => {
   const times = calms([8_000, 9_000, 'w1'], [24_000, 26_000]).map(([from, , until]) => [
     from,
     until,

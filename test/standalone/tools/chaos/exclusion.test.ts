@@ -2,20 +2,20 @@ import { describe, expect, test } from 'vitest';
 import type { Company } from '../../../cluster/chaos/history.ts';
 import { history, hold, killed, rules, type Recorded } from '../../../cluster/chaos/recorded.ts';
 
-describe('exclusion', () => {
-  test('holds one after the other are fine', () => {
+describe('the mutual exclusion check', () => {
+  test('accepts consecutive holds', () => {
     const first = history('w0.1', hold(1, 10, 1_000, 3_000, 1_100));
     const second = history('w1.1', hold(1, 11, 1_101, 3_000, 1_200));
     expect(rules([first, second])).toEqual([]);
   });
 
-  test('two holds that overlap are found', () => {
+  test('reports two holds that overlap', () => {
     const first = history('w0.1', hold(1, 10, 1_000, 3_000, 1_100));
     const second = history('w1.1', hold(1, 11, 1_099, 3_000, 1_200));
     expect(rules([first, second])).toEqual(['exclusion']);
   });
 
-  test('a hold in the middle of a long one is found, though another came between', () => {
+  test('reports every hold that falls inside one long hold', () => {
     const long = history('w0.1', hold(1, 10, 1_000, 3_000));
     const others = history(
       'w1.1',
@@ -29,7 +29,7 @@ describe('exclusion', () => {
     ['exclusion', undefined],
     ['exclusion', { mode: 'shared' }],
     ['permits', { mode: 'permit', weight: 4, limit: 4 }],
-  ])('the claim of a killed process lasts until its validity has run out: %s, %o', (rule, mode) => {
+  ])('keeps the claim of a killed process until its validity expires: %s, %o', (rule, mode) => {
     const dead = killed(
       history('w0.1', hold(1, 10, 1_000, 2_600, undefined, mode)),
       ...([1_050, 'alone'] as const),
@@ -40,7 +40,7 @@ describe('exclusion', () => {
     expect(rules([dead, next(2_601)])).toEqual([]);
   });
 
-  test('and until it was killed where its supervisor saw that', () => {
+  test('ends the claim of a killed process at the kill if its supervisor saw the exit', () => {
     const dead = killed(history('w0.1', hold(1, 10, 1_000, 2_600)), 1_050, 'supervised');
     const early = history('w1.1', hold(1, 11, 1_049, 4_000, 2_700));
     const late = history('w1.1', hold(1, 11, 1_051, 4_000, 2_700));
@@ -48,7 +48,7 @@ describe('exclusion', () => {
     expect(rules([dead, late])).toEqual([]);
   });
 
-  test('what a process left open ends when its worker has been started again', () => {
+  test('still checks the open claims of a killed process after its worker has restarted', () => {
     const dead = killed(history('w0.1', hold(1, 10, 1_000, 2_600)), 1_050, 'alone');
     const next = history(
       'w0.2',
@@ -58,7 +58,7 @@ describe('exclusion', () => {
     expect(rules([dead, next])).toEqual(['exclusion']);
   });
 
-  test('renewed validity counts, and a hold that was invalid when it was seen does not', () => {
+  test('extends a claim when it is renewed, and ignores a hold that was already expired when recorded', () => {
     const renewed = hold(1, 10, 1_000, 2_600, 4_500);
     renewed.splice(2, 0, { type: 'still', at: 2_000, call: 1, until: 4_000 });
     const stale = history('w1.1', hold(1, 11, 3_500, 3_400, 3_600));
@@ -67,7 +67,7 @@ describe('exclusion', () => {
     expect(rules([history('w0.1', renewed), young])).toEqual(['exclusion']);
   });
 
-  test('one that a renewal under way made good after all counts like any other', () => {
+  test('checks an expired hold like any other once an in-flight renewal makes it valid', () => {
     const paused = hold(1, 10, 1_000, 900, 2_000);
     paused.splice(2, 0, { type: 'still', at: 1_100, call: 1, until: 3_000 });
     const other = history('w1.1', hold(1, 11, 1_500, 3_000, 1_600));
@@ -79,7 +79,7 @@ describe('exclusion', () => {
     expect(rules([history('w0.1', hold(1, 10, 1_000, 900, 2_000)), earlier])).toEqual([]);
   });
 
-  test('a claim ends when the holder learns that it was lost', () => {
+  test('ends a claim when the holder learns that the lock was lost', () => {
     const lost = hold(1, 10, 1_000, 3_000);
     lost.push({ type: 'lost', at: 1_400, call: 1, reason: 'revoked' });
     const next = history('w1.1', hold(1, 11, 1_401, 3_000, 1_500));
@@ -87,7 +87,7 @@ describe('exclusion', () => {
   });
 });
 
-test('fencing tokens must grow strictly', () => {
+test('the checker reports fencing tokens that do not strictly increase', () => {
   const first = history('w0.1', hold(1, 10, 1_000, 3_000, 1_100));
   const same = history('w1.1', hold(1, 10, 1_200, 3_000, 1_300));
   const lower = history('w1.1', hold(1, 9, 1_200, 3_000, 1_300));

@@ -6,7 +6,7 @@ import { merged } from '../../../cluster/chaos/merge.ts';
 
 const directory = useDirectory();
 
-test('histories are read in the order of time', async () => {
+test('the histories of all workers are merged in time order', async () => {
   const recorded = (process: string, ...times: number[]): Parameters<typeof merged>[0][0][0] => {
     const history = directory(process);
     const writer = new HistoryWriter(history);
@@ -22,7 +22,7 @@ test('histories are read in the order of time', async () => {
   expect(order).toEqual(['w0.1 1', 'w1.1 2', 'w1.1 3', 'w0.1 4', 'w0.2 7', 'w1.1 9']);
 });
 
-test('a last line that a kill has cut short counts for nothing', async () => {
+test('a last history line that was truncated by a kill is ignored', async () => {
   const history = directory('killed');
   await writeFile(history, '{"type":"closing","at":1}\n{"type":"clo');
   const lines: unknown[] = [];

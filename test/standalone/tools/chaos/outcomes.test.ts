@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { history, rules } from '../../../cluster/chaos/recorded.ts';
 
-/** What is found of a call that ends without a hold. */
+/** Returns the rules violated by a call that ends with this outcome. */
 function found(how: string, outcome: string, detail = ''): string[] {
   return rules([
     history('w0.1', [
@@ -11,12 +11,12 @@ function found(how: string, outcome: string, detail = ''): string[] {
   ]);
 }
 
-test('an outcome that no caller should see is found', () => {
+test('the checker reports a call that fails with an unexpected error code', () => {
   expect(found('patient', 'API_UNREACHABLE')).toEqual(['error']);
   expect(found('timeout', 'TIMEOUT')).toEqual([]);
 });
 
-test('a try is told that the API server is busy, and of no other refusal', () => {
+test('the checker accepts HTTP 429 from tryAcquire, but not HTTP 422', () => {
   const refused = 'cannot create lock a: the API server refused';
   expect(found('try', 'API_ERROR', `${refused} (429: Too many requests)`)).toEqual([]);
   expect(found('try', 'API_ERROR', `${refused} (422 Invalid: no)`)).toEqual(['error']);

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { Company, Line } from '../../../cluster/chaos/history.ts';
 import { fenceOf, history, hold, rules } from '../../../cluster/chaos/recorded.ts';
 
-/** A hold of so many of four permits. */
+/** A hold of `weight` permits of a semaphore that has four. */
 function take(
   weight: number,
   ...[call, version, from, until, release]: [number, number, number, number, number?]
@@ -11,10 +11,10 @@ function take(
   return hold(call, version, from, until, release, permits);
 }
 
-describe('permits', () => {
+describe('the permit check', () => {
   const three = history('w0.1', take(3, 1, 10, 1_000, 3_000, 1_500));
 
-  test('as many as there are may be held at the same time, of one process and of others', () => {
+  test('accepts concurrent holds up to the limit, in one process or in several', () => {
     const one = history('w1.1', take(1, 1, 11, 1_100, 3_000, 1_600));
     const all = history('w0.1', [
       ...take(2, 1, 10, 1_000, 3_000, 1_500),
@@ -25,7 +25,7 @@ describe('permits', () => {
     expect(rules([all, later])).toEqual([]);
   });
 
-  test('more are found, by one process as by others', () => {
+  test('reports holds that exceed the limit, in one process or in several', () => {
     const two = history('w1.1', take(2, 1, 11, 1_499, 3_000, 1_600));
     const own = history(
       'w0.1',
@@ -36,7 +36,7 @@ describe('permits', () => {
     expect(rules([own])).toEqual(['permits']);
   });
 
-  test('it is the sum at one moment that counts, not of all that overlap', () => {
+  test('sums the permits held at each moment, not those of all overlapping holds', () => {
     const others = history(
       'w1.1',
       take(1, 1, 11, 1_050, 3_000, 1_100),
@@ -48,7 +48,7 @@ describe('permits', () => {
     expect(rules([three, others, more])).toEqual(['permits']);
   });
 
-  test('one that is found to overlap only when all have ended is found, too', () => {
+  test('reports an excess that can only be checked after a long hold has ended', () => {
     const long = history('w0.1', take(2, 1, 10, 1_000, 3_000, 2_900));
     const short = history(
       'w1.1',
@@ -63,7 +63,7 @@ describe('permits', () => {
 describe('fencing tokens of permits', () => {
   const first = history('w0.1', take(1, 1, 10, 1_000, 3_000, 1_200));
 
-  test('must be higher than all that were held when they were asked for', () => {
+  test('must be higher than those of all permits that were held at the time of the request', () => {
     const higher = history('w1.1', take(1, 1, 11, 1_100, 3_000, 1_200));
     const same = history('w1.1', take(1, 1, 10, 1_100, 3_000, 1_200));
     const lower = history('w1.1', take(1, 1, 9, 1_300, 3_000, 1_400));
@@ -72,7 +72,7 @@ describe('fencing tokens of permits', () => {
     expect(rules([first, lower])).toEqual(['fence']);
   });
 
-  test('may be the same, or lower, of those that were asked for together', () => {
+  test('may be equal or lower if the permits were requested concurrently', () => {
     const beside: Company = { mode: 'permit', weight: 1, limit: 4 };
     const asked = (version: number): Line[] => [
       { type: 'wait', at: 900, call: 1, lock: 'a', how: 'patient', beside },

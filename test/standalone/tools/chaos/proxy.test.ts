@@ -30,7 +30,7 @@ async function link(): Promise<{ client: Socket; served: Socket }> {
   return { client, served };
 }
 
-/** Also when it is reset, which is an error for `once`. */
+/** Waits for `close`. Unlike `once`, it does not reject when the connection is reset. */
 function closeOf(socket: Socket): Promise<unknown> {
   return new Promise((resolve) => socket.once('close', resolve));
 }
@@ -44,15 +44,15 @@ async function received(socket: Socket, text: string): Promise<void> {
   throw new Error(`the connection ended after ${so}`);
 }
 
-// First, as it counts what is open.
-test('a connection that is being shut down leaves nothing behind when it is reset', async () => {
+// This test must run first, because it counts the open sockets.
+test('the fault proxy leaks no socket when it resets a connection that is shutting down', async () => {
   const open = (): number =>
     process.getActiveResourcesInfo().filter((resource) => resource === 'TCPSocketWrap').length;
   const before = open();
   const { client } = await link();
   proxy.set({ ...CLEAR, blocked: true }, CLEAR);
   client.end('last words');
-  // The proxy has seen the end of the one before when it serves another.
+  // Once the proxy has accepted a second connection, it has seen the end of the first.
   await link();
   proxy.heal();
   proxy.reset();
@@ -60,7 +60,7 @@ test('a connection that is being shut down leaves nothing behind when it is rese
   await vi.waitFor(() => expect(open()).toBeLessThanOrEqual(before), 30_000);
 });
 
-test('bytes that are held back arrive when the fault is over, and hold back none after it', async () => {
+test('the fault proxy delivers throttled bytes when the fault ends, and does not throttle later ones', async () => {
   const { client, served } = await link();
   const narrow = { ...CLEAR, bytesPerSecond: 0.000_1 };
   proxy.set(narrow, narrow);
@@ -73,7 +73,7 @@ test('bytes that are held back arrive when the fault is over, and hold back none
   await received(served, 'late');
 });
 
-test('what was sent before its sender went away arrives nevertheless', async () => {
+test('the fault proxy delivers buffered bytes even after the sender has closed the connection', async () => {
   const { client, served } = await link();
   proxy.set({ ...CLEAR, blocked: true }, CLEAR);
   client.write('write');
@@ -83,7 +83,7 @@ test('what was sent before its sender went away arrives nevertheless', async () 
   await received(served, 'write');
 });
 
-test('connections that are open when stranded stay silent, and new ones work', async () => {
+test('after strand(), existing connections carry no data and new connections work', async () => {
   const old = await link();
   proxy.strand();
   const closed = closeOf(old.served);

@@ -6,13 +6,13 @@ import { feelPulse } from '../../../cluster/chaos/pulse.ts';
 const LATE_MS = 300;
 const PATIENCE_MS = 60_000;
 
-/** An API server of which only the writes are asked for. */
+/** A fake API server whose writes are handled by the callback. */
 function server(answer: () => Promise<{ status: number }>): ClusterAccess {
   const expect = (): Promise<object> => Promise.resolve({});
   return { expect, request: answer, createNamespace: () => Promise.resolve('any') } as never;
 }
 
-test('an API server that answers late, or not at first, is noticed', async () => {
+test('the probe reports a stall if an API server responds slowly or fails at first', async () => {
   const from = monotonic();
   const isLate = (): boolean => monotonic() >= from + LATE_MS;
   const slow = server(async () => {

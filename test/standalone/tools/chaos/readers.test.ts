@@ -17,7 +17,7 @@ function reading(...[call, version, from, until, release]: Times): Line[] {
   return hold(call, version, from, until, release, beside);
 }
 
-/** A write that ends with the call of `downgrade`, and what comes of it. */
+/** The history lines of a call to `downgrade`, which ends the write hold, and of its outcome. */
 function downgrade(calledAt: number, fence: string | undefined, readFrom: number): Line[] {
   return [
     { type: 'release', at: calledAt, call: 1 },
@@ -29,10 +29,10 @@ function downgrade(calledAt: number, fence: string | undefined, readFrom: number
   ];
 }
 
-describe('readers', () => {
+describe('the check of read holds', () => {
   const first = history('w0.1', reading(1, 10, 1_000, 3_000, 1_500));
 
-  test('may be beside each other', () => {
+  test('accepts readers that overlap each other', () => {
     const others = history(
       'w1.1',
       reading(1, 11, 1_100, 3_000, 1_200),
@@ -41,7 +41,7 @@ describe('readers', () => {
     expect(rules([first, others])).toEqual([]);
   });
 
-  test('never beside a writer, whoever came first', () => {
+  test('reports a reader that overlaps a writer, whichever came first', () => {
     const late = history('w1.1', hold(1, 11, 1_499, 3_000, 1_600));
     const early = history('w1.1', hold(1, 9, 900, 3_000, 1_001));
     const between = history('w1.1', hold(1, 11, 1_501, 3_000, 1_600));
@@ -50,7 +50,7 @@ describe('readers', () => {
     expect(rules([first, between])).toEqual([]);
   });
 
-  test('each of several counts, also of the own process', () => {
+  test('reports a writer that overlaps readers, including a reader in the same process', () => {
     const other = history('w1.1', reading(1, 11, 1_100, 3_000, 1_200));
     const own = history(
       'w0.1',
@@ -65,7 +65,7 @@ describe('readers', () => {
 describe('fencing tokens of readers and writers', () => {
   const writer = history('w0.1', hold(1, 10, 1_000, 3_000, 1_100));
 
-  test('a writer’s is higher than those of all readers before it', () => {
+  test("a writer's token must be higher than those of all earlier readers", () => {
     const readers = history(
       'w1.1',
       reading(1, 12, 1_200, 3_000, 1_300),
@@ -78,7 +78,7 @@ describe('fencing tokens of readers and writers', () => {
     expect(rules([writer, readers, next(11)])).toEqual(['fence']);
   });
 
-  test('a reader’s is higher than those of all writers before it, and says nothing of readers', () => {
+  test("a reader's token must be higher than those of earlier writers, but not of earlier readers", () => {
     const high = history('w1.1', reading(1, 15, 1_200, 3_000, 1_300));
     const later = (version: number): Recorded =>
       history('w2.1', reading(1, version, 1_210, 3_000, 1_310));
@@ -93,7 +93,7 @@ describe('a downgrade', () => {
   const written = hold(1, 10, 1_000, 3_000);
   const good = history('w0.1', written, downgrade(1_100, next, 1_300));
 
-  test('is a read from its call on: others may read, and nobody may write', () => {
+  test('counts as a read hold from the time of the call: others may read but not write', () => {
     const reader = history('w1.1', reading(1, 11, 1_200, 3_000, 1_350));
     const within = history('w1.1', hold(1, 11, 1_150, 3_000, 1_160));
     const after = history('w1.1', hold(1, 11, 1_401, 3_000, 1_500));
@@ -102,26 +102,26 @@ describe('a downgrade', () => {
     expect(rules([good, after])).toEqual([]);
   });
 
-  test('that has failed claims nothing', () => {
+  test('does not exclude writers if it fails', () => {
     const failed = history('w0.1', written, downgrade(1_100, undefined, 1_300));
     const within = history('w1.1', hold(1, 11, 1_150, 3_000, 1_160));
     expect(rules([failed, within])).toEqual([]);
   });
 
-  test('that a kill has cut short claims nothing', () => {
+  test('does not exclude writers if its process is killed during the call', () => {
     const lines = downgrade(1_100, undefined, 1_300).slice(0, 2);
     const dead = killed(history('w0.1', written, lines), 1_120, 'alone');
     const within = history('w1.1', hold(1, 11, 1_150, 3_000, 1_160));
     expect(rules([dead, within])).toEqual([]);
   });
 
-  test('fails only with the loss of the lock', () => {
+  test('is reported as an error if it fails with any code other than LOST', () => {
     const lines = downgrade(1_100, undefined, 1_300);
     const refused = lines.with(2, { type: 'unheld', at: 1_300, call: 2, outcome: 'TIMEOUT' });
     expect(rules([history('w0.1', written, refused)])).toEqual(['error']);
   });
 
-  test('has a fencing token that is higher than that of its write', () => {
+  test('must get a higher fencing token than the write hold it replaces', () => {
     const same = history('w0.1', written, downgrade(1_100, fenceOf(10), 1_300));
     const writer = (version: number): Recorded =>
       history('w1.1', hold(1, version, 1_401, 3_000, 1_500));

@@ -2,9 +2,9 @@ import { expect, test } from 'vitest';
 import { monotonic } from '../../../cluster/chaos/history.ts';
 import { StallWatch, stalledWithin } from '../../../cluster/chaos/stalls.ts';
 
-test('a timer that comes late is a stall of the machine, from when it was due', () => {
+test('a late timer is recorded as a machine stall that starts when the timer was due', () => {
   const watch = new StallWatch();
-  // What it is told here is the only time that it knows.
+  // Stop the real timer, so that the watch only sees the times passed in below.
   watch.stop();
   const start = monotonic() + 60_000;
   watch.tick(start);
@@ -21,7 +21,7 @@ test('a timer that comes late is a stall of the machine, from when it was due', 
   expect(stalledWithin(watch.stalls, start + 3_400, start + 9_000)).toBe(0);
 });
 
-test('a second in which the host takes over a quarter of the processors counts once', () => {
+test('a second with over 25 % CPU steal is a stall, and an overlapping stall is not counted twice', () => {
   const watch = new StallWatch();
   watch.stop();
   const start = monotonic() + 60_000;

@@ -18,8 +18,8 @@ const wait = (call: number, at: number): Line => ({
   how: 'patient',
 });
 
-describe('a standstill', () => {
-  test('lasts from the release to the next grant, if somebody waits', () => {
+describe('the measured gap between two holders', () => {
+  test('lasts from the release to the next grant if there is a waiter', () => {
     const first = history('w0.1', hold(1, 1, 100, 5_000, 200));
     const next = history('w1.1', [wait(1, 150)], hold(1, 2, 260, 5_000, 300).slice(1));
     expect(read([first, next]).checker.standstills.found).toEqual([
@@ -28,7 +28,7 @@ describe('a standstill', () => {
     ]);
   });
 
-  test('begins when the lock is wanted', () => {
+  test('starts only when a caller requests the lock', () => {
     const first = history('w0.1', hold(1, 1, 100, 5_000, 200));
     const next = history('w1.1', [wait(1, 1_000)], hold(1, 2, 1_050, 5_000, 1_060).slice(1));
     expect(read([first, next]).checker.standstills.found.at(-1)).toEqual({
@@ -38,7 +38,7 @@ describe('a standstill', () => {
     });
   });
 
-  test('does not count the time in which a dead holder may still rely on the lock', () => {
+  test("excludes the time in which a dead holder's claim is still valid", () => {
     const dead = killed(history('w0.1', hold(1, 1, 100, 2_000)), 300, 'alone');
     const next = history('w1.1', [wait(1, 150)], hold(1, 2, 2_400, 5_000, 2_500).slice(1));
     expect(read([dead, next]).checker.standstills.found.at(-1)).toEqual({
@@ -49,7 +49,7 @@ describe('a standstill', () => {
   });
 });
 
-describe('recovery', () => {
+describe('the recovery check', () => {
   const storms = [
     { at: 0, until: 10_000, single: true },
     { at: 60_000, until: 70_000, single: false },
@@ -62,13 +62,13 @@ describe('recovery', () => {
       hold(1, 11, at, at + 2_000, at + 1, beside).slice(1),
     );
 
-  test('each lock must be granted again within two ttls and three seconds of each storm', () => {
+  test('requires each lock to be granted within two TTLs plus three seconds after a storm', () => {
     expect(rules([dead, waiter(16_900)], { storms })).toEqual([]);
     expect(rules([dead, waiter(17_100)], { storms })).toEqual(['recovery']);
     expect(read([dead, waiter(16_900)], { storms }).checker.standstills.slowest).toBe(6_900);
   });
 
-  test('the time in which the machine stood still is given back', () => {
+  test('extends the deadline by the time for which the machine stalled', () => {
     const stalls = [12_000, 13_000].map((at) => ({
       kind: 'machine-stall',
       target: 'machine',
@@ -79,12 +79,12 @@ describe('recovery', () => {
     expect(rules([dead, waiter(17_900)], { storms, faults: stalls })).toEqual(['recovery']);
   });
 
-  test('a lock that nobody wants need not be granted', () => {
+  test('ignores a lock that has no waiter', () => {
     const late = history('w1.1', hold(1, 11, 30_000, 32_000, 30_001));
     expect(rules([dead, late], { storms })).toEqual([]);
   });
 
-  test('permits, too, must be granted where nobody holds any', () => {
+  test('also requires permits to be granted once none is held', () => {
     const all = { mode: 'permit', weight: 4, limit: 4 } as const;
     const holder = (release: number): Recorded =>
       history('w2.1', hold(1, 10, 9_000, release + 400, release, { ...all, weight: 1 }));
@@ -93,7 +93,7 @@ describe('recovery', () => {
   });
 });
 
-test('a single fault costs the longest standstill after it, and the locks that others lose', () => {
+test('the cost of a single fault is the longest gap after it and the locks that other workers lose', () => {
   const lost = { type: 'lost', server: 'chaos', reason: 'it was forgotten' } as const;
   const first = history('w0.1', hold(1, 1, 1_000, 9_000, 1_200));
   const told: Line = { type: 'event', at: 8_100, event: lost };

@@ -3,7 +3,7 @@ import { sleep } from '../../virtual/world/helpers.ts';
 import { World } from '../../virtual/world/world.ts';
 import { isCollected } from '../../../../harness/util/collected.ts';
 
-it('lets go of what has ended in a chain of works of which each begins the next', async () => {
+it('finished holds are garbage-collected when each run() callback starts the next run()', async () => {
   const world = new World();
   const a = world.process('a');
   const semaphore = a.locks.semaphore('x', 2);
@@ -13,7 +13,7 @@ it('lets go of what has ended in a chain of works of which each begins the next'
       if (holds.push(new WeakRef(held)) > 5) return;
       expect(held.releaseRequested.aborted).toBe(false);
       await sleep(world, 1_000);
-      // Begun inside of the work, and not awaited there.
+      // Start the next run inside the callback, without awaiting it.
       next().catch(() => undefined);
     });
   next().catch(() => undefined);

@@ -19,7 +19,7 @@ interface Told {
   readonly valid: boolean;
 }
 
-it('close() leaves no timer, socket, listener or Lease, and the process ends by itself', async () => {
+it('close() leaves no timer, socket, listener or Lease, and the process exits by itself', async () => {
   await using server = await ApiServer.start();
   const kubeconfig = directory('kubeconfig');
   await writeFile(kubeconfig, server.kubeconfig(), { mode: 0o600 });
@@ -50,9 +50,9 @@ it('close() leaves no timer, socket, listener or Lease, and the process ends by 
   expect(signals).toBe(0);
   expect(valid).toBe(false);
   expect([...new Set(outcomes.slice(0, 22))]).toEqual(['CLOSED']);
-  // Its candidacy and its look at the leader end, and fail nobody.
+  // The campaign and the observer end without an error.
   expect(outcomes.slice(22)).toEqual(['fulfilled', 'fulfilled']);
-  // The Lease of the election that it led stays, and is free.
+  // The Lease of the election that the process led remains, without a holder.
   expect(names(server).filter((name) => !before.includes(name))).toEqual(['leader']);
 });
 

@@ -16,12 +16,12 @@ const CALLS: Record<string, (client: Leasehold, signal: AbortSignal) => Promise<
   },
 };
 
-it.each(Object.entries(CALLS))('lets go of the signal of %s', async (_, call) => {
+it.each(Object.entries(CALLS))('%s does not retain the signal passed to it', async (_, call) => {
   await using server = await ApiServer.start();
   await using client = await connectToServer(server);
   const shutdown = new AbortController();
   const given = await (async () => {
-    // A patience and a shutdown, as an application gives them: made into one more, Node keeps that.
+    // Combine a timeout and a shutdown signal, as applications do. Node.js retains this signal if it is combined again.
     const patience = AbortSignal.timeout(PATIENCE_MS);
     const signal = AbortSignal.any([patience, shutdown.signal]);
     await call(client, signal).catch(() => undefined);

@@ -6,7 +6,7 @@ import { judge, judgeLoad } from '../../../cluster/soak/verdict.ts';
 const MINUTE = 60_000;
 const MIB = 1024 * 1024;
 
-/** A run of 30 minutes of something that holds this much, with some noise. */
+/** Builds the samples of a 30-minute run with the given heap size and some noise. */
 function run(heapAt: (minute: number) => number, noise: readonly number[]): Sample[] {
   return Array.from({ length: 60 }, (_, index) => ({
     at: (index + 1) * (MINUTE / 2),
@@ -29,7 +29,7 @@ const noise = fc.array(fc.double({ min: -1, max: 1, noNaN: true }), {
 const heapIsFlat = (samples: readonly Sample[]): boolean =>
   judge(samples, 30 * MINUTE).find(({ figure }) => figure === 'heap')?.flat ?? false;
 
-it('takes noise, and what fills during the warm-up, for flat', () => {
+it('the leak check ignores noise and growth during the warm-up', () => {
   fc.assert(
     fc.property(noise, (noise) => {
       const samples = run((minute) => (10 + Math.min(minute, 7)) * MIB, noise);
@@ -38,7 +38,7 @@ it('takes noise, and what fills during the warm-up, for flat', () => {
   );
 });
 
-it('finds a leak of 50 bytes for each of 60,000 operations', () => {
+it('the leak check finds a leak of 50 bytes per operation in 60,000 operations', () => {
   fc.assert(
     fc.property(noise, (noise) => {
       expect(heapIsFlat(run((minute) => 10 * MIB + minute * 2_000 * 50, noise))).toBe(false);
@@ -46,12 +46,12 @@ it('finds a leak of 50 bytes for each of 60,000 operations', () => {
   );
 });
 
-it('calls nothing flat that was hardly looked at', () => {
+it('the leak check fails if there are too few samples', () => {
   expect(heapIsFlat(run(() => 10 * MIB, [0]).slice(-2))).toBe(false);
   expect(heapIsFlat([])).toBe(false);
 });
 
-it('finds a listener for every minute', () => {
+it('the leak check finds a leak of one listener per minute', () => {
   const samples = run(() => 10 * MIB, [0]).map((sample) => ({
     ...sample,
     listeners: 2 + Math.floor(sample.at / MINUTE),
@@ -60,7 +60,7 @@ it('finds a listener for every minute', () => {
   expect(found.map(({ figure }) => figure)).toEqual(['listeners']);
 });
 
-it('calls a load uneven that grows', () => {
+it('the load check reports a growing operation rate as uneven', () => {
   const samples = run(() => 10 * MIB, [0]);
   expect(judgeLoad(samples, 30 * MINUTE).even).toBe(true);
   const growing = samples.map((sample) => ({ ...sample, rate: 50 + 2 * (sample.at / MINUTE) }));

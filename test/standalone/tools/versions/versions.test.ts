@@ -6,7 +6,7 @@ const test = (fullName: string, status: string): { fullName: string; status: str
   status,
 });
 
-it('names what failed, and files that failed without a test', () => {
+it('outcomeOf lists failed tests, and files that failed without a failed test', () => {
   const root = process.cwd();
   const found = outcomeOf({
     testResults: [
