@@ -13,14 +13,14 @@ const { KUBERNETES_SERVICE_HOST: host = '', KUBERNETES_SERVICE_PORT: port = '' }
 const file = (name: string): string =>
   readFileSync(`/var/run/secrets/kubernetes.io/serviceaccount/${name}`, 'utf8');
 
-/** Requests without Node's client, one after the other on one socket. It has no deadlines, and survives no failure. */
+/** Sends requests sequentially on one socket, without the Node.js HTTP client. It has no timeouts or error recovery. */
 export class BareSocket {
   #socket: TLSSocket | undefined;
   readonly #headers = `host: ${host}\r\nauthorization: Bearer ${file('token').trim()}`;
   #read: (piece: Buffer) => void = () => undefined;
 
   send(method: string, path: string, body: string, type = 'json'): Promise<string> {
-    // Only now: the API server closes a connection that begins with silence.
+    // Connect lazily, because the API server closes a connection that sends no request.
     const socket = (this.#socket ??= connect({ host, port: Number(port), ca: file('ca.crt') })
       .setNoDelay()
       .on('data', (piece: Buffer) => this.#read(piece)));
@@ -45,8 +45,8 @@ export class BareSocket {
 }
 
 /**
- * The least that a request to the API server can cost with Node's client: text that is there already is sent
- * over a keep-alive connection, and the answer is read and not looked at.
+ * The cheapest way to call the API server with the Node.js HTTP client: it sends a prepared body over a keep-alive
+ * connection, and reads the response without parsing it.
  */
 export class BareClient {
   readonly collection: string;
@@ -54,7 +54,7 @@ export class BareClient {
   readonly #watches: Agent;
   readonly #token: string;
 
-  /** With the service account of the Pod that this process believes to run in. */
+  /** Uses the service account of the simulated Pod; see in-pod.ts. */
   constructor() {
     const options: AgentOptions = { ca: file('ca.crt'), keepAlive: true, host, port: Number(port) };
     this.#agent = new Agent(options);
@@ -73,7 +73,7 @@ export class BareClient {
     return text;
   }
 
-  /** Resolves when the server has answered; `onChange` is called for each change from then on. */
+  /** Resolves when the watch is established. `onChange` is called for each later change. */
   async watch(name: string, resourceVersion: string, onChange: () => void): Promise<void> {
     const query = `watch=true&fieldSelector=metadata.name%3D${name}&resourceVersion=${resourceVersion}`;
     const path = `${this.collection}?${query}`;
@@ -119,7 +119,7 @@ const entry = {
   since: '2026-01-01T00:00:00.000000Z',
 } as const;
 
-/** The annotation of a waiter. They get the lock in the order of their numbers. */
+/** Builds the annotation of a waiter. Waiters get the lock in the order of their numbers. */
 export function queued(number: number): Record<string, string> {
   const seen = BigInt(81_240 + number);
   return { [`${QUEUE_PREFIX}c01dbe77-${String(number)}`]: formatEntry({ ...entry, seen }) };
@@ -133,7 +133,7 @@ export function handover({ metadata: { managedFields: _, ...metadata }, ...rest 
   return JSON.stringify(settledLease(record, settlement, microTime(Date.now())));
 }
 
-/** A Lease of the size of a lock that somebody holds and, unless told, nobody waits for. */
+/** Builds the Lease of a held lock, with a realistic size and by default no waiters. */
 export function lockLease(name: string, waiters = 0): Lease {
   const annotations = { [`${HOLDER_PREFIX}1f9a3c21-17`]: formatEntry(entry) };
   for (let waiter = 0; waiter < waiters; waiter += 1) Object.assign(annotations, queued(waiter));

@@ -8,13 +8,13 @@ import { serve } from '../harness/process/worker.ts';
 const bare = new BareClient();
 const socket = new BareSocket();
 
-/** What so many processes that want one lock ask of the API server at least: no conflicts, no sessions, no event is parsed. */
+/** Sends the minimum API traffic for a contended lock: no conflicts, no sessions, and no parsing of watch events. */
 serve({
   async watch([name, processes]: [string, number]) {
     for (let count = 0; count < processes; count += 1) await bare.watch(name, '', () => undefined);
   },
 
-  /** Returns the turns between these times. */
+  /** Returns the number of turns completed between `from` and `until`. */
   async contend([name, processes, from, until]: [string, number, number, number]) {
     const path = `${bare.collection}/${name}?timeout=5s`;
     const first = JSON.stringify(lockLease(name, processes - 1));
@@ -23,7 +23,7 @@ serve({
     for (let waiter = processes; monotonic() < until; waiter += 1) {
       await socket.send('PUT', path, handover(JSON.parse(answer) as Lease));
       if (monotonic() >= from && monotonic() < until) turns += 1;
-      // The last holder joins the queue again while the next one works.
+      // The previous holder rejoins the queue while the next holder works.
       const patch = JSON.stringify({ metadata: { annotations: queued(waiter) } });
       const joining = socket.send('PATCH', path, patch, 'merge-patch+json');
       [answer] = await Promise.all([joining, sleep(turnMilliseconds)]);

@@ -7,7 +7,7 @@ const most = 32;
 const warmUpMilliseconds = 3_000;
 const windowMilliseconds = 8_000;
 
-/** One lock that 2, 8 and 32 processes want without pause, each holding it for 5 ms. */
+/** Measures one lock that 2, 8 and 32 processes request continuously, each holding it for 5 ms. */
 export async function measure(): Promise<Figure[]> {
   await using site = await Site.open();
   const workers = await Promise.all(
@@ -15,15 +15,15 @@ export async function measure(): Promise<Figure[]> {
   );
   const writer = await site.worker('contended-worker.ts');
   const watcher = await site.worker('contended-worker.ts');
-  // Not counted: 32 processes that compile on two cores what they run for the first time.
+  // Warm-up run, not counted: at first all 32 processes are busy with JIT compilation.
   await contend(workers);
   const runs: { count: number; turns: number[]; conflicts: number; least: number }[] = [];
-  // There and back again, so that none of them gains by what the machine does meanwhile.
+  // Run in ascending and then descending order, so that changes in the machine's load affect all sizes equally.
   for (const count of [2, 8, most, most, 8, 2]) {
     const before = await site.cluster.countRequests();
     const turns = await contend(workers.slice(0, count));
     const sent = (await site.cluster.countRequests()).since(before);
-    // Each turn has one join of the queue.
+    // Each turn joins the queue with one PATCH.
     const conflicts =
       sent.total({ resource: 'leases', verb: 'PUT', code: '409' }) /
       sent.total({ resource: 'leases', verb: 'PATCH', code: '200' });
@@ -62,7 +62,7 @@ function window(): [from: number, until: number] {
   return [from, from + windowMilliseconds];
 }
 
-/** The turns that each worker had within the window. */
+/** Returns the number of turns that each worker got within the measurement window. */
 async function contend(workers: readonly Worker[]): Promise<number[]> {
   const contest = ['mutex', ...window()];
   return Promise.all(workers.map((worker) => worker.call<number>('contend', contest)));

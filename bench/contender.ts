@@ -6,19 +6,19 @@ import type { Line } from '../harness/pods/story.ts';
 import type { World } from '../harness/pods/world.ts';
 
 const root = join(import.meta.dirname, '..');
-/** Of everybody who has to wait for a time to pass; client-go's default. */
+/** The TTL of all contenders that rely on expiry. It is client-go's default. */
 export const ttlMilliseconds = 15_000;
 
-/** A kind of Pods that want a lock, and keep it. */
+/** A kind of Pod that acquires a lock and keeps it. */
 export interface Contender {
   readonly name: string;
-  /** Of one that wants the lock of this name. */
+  /** Returns the spec of a Pod that requests the lock with this name. */
   podSpec(lock: string): object;
-  /** What a line of its log says: `waiting`, and `holds` with its time and process. */
+  /** Translates a log line to a `waiting` event, or to a `holds` event with time and PID. */
   told(line: Line): Line;
 }
 
-/** A server of a peer, as Pods reach it. */
+/** The address at which Pods reach a peer's server. */
 export interface Server {
   readonly host: string;
   readonly port: number;
@@ -31,12 +31,12 @@ interface Mount {
 
 const asWritten = (line: Line): Line => line;
 
-/** The example application under `leasehold run`, as users have it. They all want one lock. */
+/** The test application under `leasehold run`, as users deploy it. All of its Pods request the same lock. */
 export function supervised(world: World): Contender {
   return { name: 'supervised', podSpec: () => world.podOf('hold'), told: asWritten };
 }
 
-/** The same without supervisor: its process is its container. */
+/** The test application without a supervisor, so its container exits when the process dies. */
 export function alone(world: World): Contender {
   const command = ['node', 'example/app.ts', 'hold'];
   const app = { at: '/app/example', source: { configMap: { name: 'app' } } };
@@ -57,7 +57,7 @@ export async function clientGo(world: World): Promise<Contender> {
       return podSpec(world, command, [elector]);
     },
     told(line) {
-      // What is not of the elector is of client-go's own log.
+      // Lines that are not JSON are client-go's own log.
       if (!line.text.startsWith('{')) return line;
       const { type, leader, unixMilliseconds: at } = parseEvent(line.text);
       if (type === 'started-leading') return { ...line, event: 'holds', at, pid: 1 };
@@ -88,7 +88,7 @@ export function peer(world: World, name: 'postgres' | 'redlock', server: Server)
   };
 }
 
-/** As the node runs on this machine, nothing has to be put into an image. */
+/** The node runs on this machine, so files can be mounted instead of built into an image. */
 function onHost(path: string, type: 'File' | 'Directory'): object {
   return { hostPath: { path, type } };
 }
@@ -114,7 +114,7 @@ function podSpec(
         imagePullPolicy: 'IfNotPresent',
         command,
         env: Object.entries(environment).map(([name, value]) => ({ name, value })),
-        // As the application of the tests has it, so that none has a larger share of the processors.
+        // The same requests as the test application, so that all contenders get the same CPU share.
         resources: { requests: { cpu: '100m', memory: '128Mi' } },
         volumeMounts: volumes.map(({ name, at }) => ({ name, mountPath: at, readOnly: true })),
       },

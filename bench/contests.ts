@@ -6,24 +6,24 @@ import { inTurn, type Contestant, type Rival, type Teams } from './teams.ts';
 
 type Players = readonly [Player, Player, Player];
 
-/** What the processes of one contestant do in one turn, and how many milliseconds it took each time. */
+/** Runs one turn with the processes of one contestant, and returns the measured durations in milliseconds. */
 type Contest = (players: Players) => Promise<number[]>;
 
-/** Each beside those peers that have such a thing. */
+/** The contests by name, each with the peers that offer an equivalent primitive. */
 export type Contests = Readonly<
   Record<string, readonly [about: string, contest: Contest, ...peers: Rival[]]>
 >;
 
 const turns = 60;
-/** Not counted: the programs are compiled while they run. */
+/** These turns are not counted, because the JIT is still compiling. */
 const warmUpTurns = 10;
 const cyclesInATurn = 10;
 const addsInATurn = 20;
 
-/** Who asks has asked by then. It varies, or whoever polls would always be as late. */
+/** Long enough for the waiters to send their requests. It is random, so that a polling peer has no constant delay. */
 const waitMilliseconds = (): number => 80 + Math.random() * 40;
 
-/** Taken and given back, while nobody else wants it. */
+/** Measures an uncontended acquire and release. */
 export function cycle(primitive: string): Contest {
   return async ([player]) => {
     const times: number[] = [];
@@ -37,15 +37,15 @@ export function cycle(primitive: string): Contest {
 }
 
 interface Handover {
-  /** How many processes hold it; one of them gives it back. Default: 1. */
+  /** The number of processes that hold the primitive. One of them releases it. Default: 1. */
   readonly holders?: number;
   /** Default: 1. */
   readonly waiters?: number;
-  /** What these wait for; default: the same. */
+  /** The primitive that the waiters request. Default: the one that is held. */
   readonly wanted?: string;
 }
 
-/** From the call of release in one process until all who wait for it go on. */
+/** Measures the time from a release in one process until all waiters continue. */
 export function handover(held: string, options: Handover = {}): Contest {
   const { holders = 1, waiters = 1, wanted = held } = options;
   return async (players) => {
@@ -62,7 +62,7 @@ export function handover(held: string, options: Handover = {}): Contest {
   };
 }
 
-/** From the arrival of the last one at a barrier until all go on. */
+/** Measures the time from the last arrival at a barrier until all parties continue. */
 export async function meeting([last, ...others]: Players): Promise<number[]> {
   const earlier = others.map((player) => acquire(player, 'barrier'));
   await sleep(waitMilliseconds());
@@ -72,7 +72,7 @@ export async function meeting([last, ...others]: Players): Promise<number[]> {
   return [took];
 }
 
-/** One add to a counter, while so many processes add without pause. */
+/** Measures one counter increment while this number of processes increment continuously. */
 export function adding(processes: number): Contest {
   return async (players) => {
     const adders = players.slice(0, processes);
@@ -84,7 +84,7 @@ export function adding(processes: number): Contest {
   };
 }
 
-/** Lets teams of three take turns, and compares their median times with ours. */
+/** Runs the contests with three processes per contestant, and compares each peer's median time with leasehold's. */
 export async function compare(contests: Contests, teams: Teams): Promise<Figure[]> {
   const samples: { name: string; who: Contestant; times: number[] }[] = [];
   for (let turn = 0; turn < turns; turn += 1) {

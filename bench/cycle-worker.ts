@@ -10,7 +10,7 @@ const bare = new BareClient();
 const socket = new BareSocket();
 const body = JSON.stringify(lockLease('bare'));
 
-/** Each takes a lock and gives it back. */
+/** Each variant acquires and releases a lock once. */
 const ways = {
   async ours(): Promise<void> {
     const held = await lock.acquire();
@@ -20,7 +20,7 @@ const ways = {
     await bare.send('POST', bare.collection, body);
     await bare.send('DELETE', `${bare.collection}/bare`);
   },
-  /** What no safe lock can do without: a late DELETE must neither hang nor remove the lock of somebody else. */
+  /** The minimum for a safe lock: a delayed DELETE must neither hang nor remove another holder's lock. */
   async least(): Promise<void> {
     const created = await socket.send('POST', `${bare.collection}?timeout=5s`, body);
     const { uid, resourceVersion } = (JSON.parse(created) as Lease).metadata;
@@ -34,11 +34,11 @@ export type Way = keyof typeof ways;
 const names = Object.keys(ways) as Way[];
 
 serve({
-  /** Milliseconds of each cycle. */
+  /** Returns the duration of each cycle, in milliseconds. */
   async cycles(count: number) {
     const times: Record<Way, number[]> = { ours: [], bare: [], least: [] };
     for (let turn = -50; turn < count; turn += 1) {
-      // Each follows each of the others equally often.
+      // Alternate the order, so that each variant follows each other variant equally often.
       for (const name of turn % 2 === 0
         ? names
         : [...names.slice(0, 1), ...names.slice(1).reverse()]) {
@@ -49,7 +49,7 @@ serve({
     }
     return times;
   },
-  /** The processor time of one cycle, on average: milliseconds. */
+  /** Returns the mean CPU time of one cycle, in milliseconds. */
   async costs(count: number) {
     const costs: Record<Way, number[]> = { ours: [], bare: [], least: [] };
     for (const name of names) {

@@ -3,11 +3,11 @@ import type { Figure } from './report.ts';
 import { Site } from './site.ts';
 import { median } from '../harness/util/statistics.ts';
 
-/** Rounds of some cycles each; between rounds the order changes. */
+/** The number of rounds, and the number of cycles in each round. */
 const rounds = 5;
 const cycles = 400;
 
-/** An uncontended acquire and release beside a bare CREATE and DELETE, in turns in one process. */
+/** Compares an uncontended acquire and release with a bare CREATE and DELETE, alternating in one process. */
 export async function measure(): Promise<Figure[]> {
   await using site = await Site.open();
   const worker = await site.worker('cycle-worker.ts');

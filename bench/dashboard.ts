@@ -20,7 +20,7 @@ const openings = 10;
 const changesPerSecond = 200;
 const seconds = 5;
 
-/** Milliseconds between two pictures while the function runs, as the page sees them. */
+/** A script that records the time between animation frames in the page, in milliseconds. */
 const watchFrames = `(() => {
   window.frames = [];
   let last = performance.now();
@@ -28,7 +28,7 @@ const watchFrames = `(() => {
   requestAnimationFrame(next);
 })()`;
 
-/** The page of `leasehold dashboard` in Chromium, with many locks. */
+/** Measures the page of `leasehold dashboard` in Chromium, with many locks. */
 export async function measure(): Promise<Figure[]> {
   build();
   const folder = mkdtempSync(join(tmpdir(), 'leasehold-bench-'));
@@ -40,7 +40,7 @@ export async function measure(): Promise<Figure[]> {
     args: process.getuid?.() === 0 ? ['--no-sandbox'] : [],
   });
   const { store } = server.handler;
-  // Their sessions stay for as long as the locks are looked at.
+  // These clients keep their sessions alive while the page shows the locks.
   const holders = await Promise.all(
     ['billing-x2kq4', 'billing-9pl2c'].map((identity) => connect({ kubeconfig, identity })),
   );
@@ -61,7 +61,7 @@ export async function measure(): Promise<Figure[]> {
   }
 }
 
-/** One lock, as each of them holds it. */
+/** Returns one sample lock Lease for each holder. */
 async function sampleLeases(holders: readonly Leasehold[], store: Store): Promise<Lease[]> {
   const samples: Lease[] = [];
   for (const holder of holders) {
@@ -106,7 +106,7 @@ async function withPage(
 async function firstPictures(browser: Browser, address: string): Promise<Figure[]> {
   const times: number[] = [];
   for (let opening = 0; opening < openings; opening += 1) {
-    // Nothing is in the cache, as the first time.
+    // A new context has an empty cache, like a first visit.
     const context = await browser.newContext();
     const page = await context.newPage();
     const start = performance.now();

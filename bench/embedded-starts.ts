@@ -1,4 +1,4 @@
-/** Starts embedded API servers, one after the other. Runs stripped of its types, see embedded.ts. */
+/** Starts embedded API servers sequentially. embedded.ts strips the types from this file before it runs it. */
 import { once } from 'node:events';
 import { get } from 'node:https';
 import type { IncomingMessage } from 'node:http';
@@ -8,7 +8,7 @@ const loading = performance.now();
 const { ApiServer } = (await import(process.env.LEASEHOLD_BUILD ?? '')) as typeof testing;
 const importMs = performance.now() - loading;
 
-/** Milliseconds from the call until a client has its first answer. */
+/** Returns the milliseconds from the call until a client receives its first response. */
 async function start(): Promise<number> {
   const from = performance.now();
   await using server = await ApiServer.start();

@@ -13,7 +13,7 @@ const entry = pathToFileURL(join(root, 'dist/testing/index.js')).href;
 const processes = 9;
 const starts = 20;
 
-/** What `ApiServer.start` of the built package costs a test. Needs no API server. */
+/** Measures how long `ApiServer.start` of the built package takes. Needs no real API server. */
 export async function measure(): Promise<Figure[]> {
   build();
   const all: Started[] = [];

@@ -1,7 +1,7 @@
 import { connect, type Held, type Leasehold } from '../src/index.ts';
 import { serve } from '../harness/process/worker.ts';
 
-/** More would wait for the processor here, which Pods do not share with each other. */
+/** With higher concurrency, clients would compete for this process's CPU, which real Pods do not share. */
 const atOnce = 8;
 const service = process.env.LEASEHOLD_BENCH_SERVER;
 const clients: Leasehold[] = [];
@@ -20,7 +20,7 @@ async function each(task: (client: Leasehold, lock: string) => Promise<unknown>)
 }
 
 serve({
-  /** Connects so many clients, each as a process of its own would. */
+  /** Connects `count` independent clients, as if each ran in its own process. */
   async open({ count, ttl }: { count: number; ttl: `${number}s` }) {
     let left = count;
     const work = async (): Promise<void> => {
@@ -31,7 +31,7 @@ serve({
     };
     await Promise.all(Array.from({ length: atOnce }, work));
   },
-  /** One after the other, from now on. */
+  /** Makes each client take a lock once per hour, evenly spread over the hour. */
   lockHourly() {
     const left = clients.entries();
     setInterval(() => {
@@ -46,6 +46,6 @@ serve({
     }),
   release: () => each(async () => held.pop()?.release()),
   valid: () => held.filter(({ valid }) => valid).length,
-  // Nobody needs what the clients leave behind, and the release of so much takes long.
+  // Skip the cleanup: the cluster is discarded, and releasing this many locks is slow.
   stop: () => Promise.resolve(),
 });

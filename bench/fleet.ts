@@ -11,22 +11,22 @@ import type { Worker } from '../harness/process/worker.ts';
 
 const [count = '1000', ...wanted] = process.argv.slice(3);
 const clients = Number(count);
-/** Each has up to four connections, and a process may have only so many files. */
+/** Each client has up to four connections, and a process has a limit on open files. */
 const clientsOfApiServer = 4_000;
-/** A session ends when nobody has used it for a minute or two. */
+/** An idle session ends after one to two minutes. */
 const restSeconds = 125;
 /** A watch begins when a lock has been held for a second. */
 const settleSeconds = 3;
-/** Clients of lock servers renew their sessions four times meanwhile, and each of their watches once. */
+/** In this time, clients of lock servers renew their sessions four times and each of their watches once. */
 const servedSeconds = 1_200;
-/** The API server compacts every five minutes what is older than that. */
+/** Every five minutes, the API server compacts the history that is older than five minutes. */
 const keptSeconds = 600;
 
 const parts: Record<string, (fleet: Fleet) => Promise<Figure[]>> = {
   async hourly(fleet) {
     await fleet.open('15s');
     await fleet.tell('lockHourly');
-    // Until as many sessions end as begin.
+    // Wait for the steady state, in which sessions end as often as they start.
     await sleep(restSeconds * 1_000);
     return fleet.costs('hourly', 'that lock once an hour', 120);
   },
@@ -56,8 +56,9 @@ const parts: Record<string, (fleet: Fleet) => Promise<Figure[]>> = {
 };
 
 /**
- * What thousands of clients cost API servers and their etcd, each with a session and connections of its own. They share a few
- * processes, as so many of Node would not fit. `npm run bench -- fleet 10000 hourly served` says how many, and which parts.
+ * Measures the load that thousands of clients put on API servers and etcd. Each client has its own session and
+ * connections, but the clients share a few processes to save memory. `npm run bench -- fleet 10000 hourly served`
+ * selects the number of clients and the scenarios.
  */
 export async function measure(): Promise<Figure[]> {
   const names = wanted.length > 0 ? wanted : Object.keys(parts);
@@ -68,16 +69,16 @@ export async function measure(): Promise<Figure[]> {
   for (const [, part] of Object.entries(parts).filter(([name]) => names.includes(name))) {
     await using cluster = await startCluster({
       apiServerArguments: [
-        // How fast etcd's file grows could not be seen if it was compacted.
+        // Compaction would hide how fast etcd's file grows.
         '--etcd-compaction-interval=0s',
-        // Their own Leases would be counted.
+        // The API servers' own Leases would distort the request counts.
         '--feature-gates=APIServerIdentity=false,UnknownVersionInteroperabilityProxy=false',
       ],
     });
     while (cluster.apiServers.length * clientsOfApiServer < clients) await cluster.addApiServer();
     await using site = await Site.on(cluster);
     const found = await part(new Fleet(cluster, site));
-    // At once, as a later part may fail.
+    // Print the results immediately, because a later scenario may fail.
     console.error(found.map(({ name, value }) => `${name} ${value.toPrecision(4)}`).join(', '));
     figures.push(...found);
   }
@@ -87,13 +88,13 @@ export async function measure(): Promise<Figure[]> {
 async function holding(fleet: Fleet, ttl: number): Promise<Figure[]> {
   const name = `hold${String(ttl)}`;
   const start = await fleet.hold(name, `${String(ttl)}s`);
-  // Whole periods of renewal.
+  // Measure over whole renewal periods.
   const seconds = Math.max(40, ttl / 3);
   const costs = await fleet.costs(name, `that hold a lock, TTL ${String(ttl)} s`, seconds);
   return [start, ...costs, await fleet.lost(name)];
 }
 
-/** Clients in two processes for each API server. */
+/** The clients, spread over two processes per API server. */
 class Fleet {
   readonly site: Site;
   readonly #cluster: Cluster;
@@ -132,7 +133,7 @@ class Fleet {
     return { name: `${name}Lost`, value, atMost: 0, meaning: 'locks that were lost' };
   }
 
-  /** What the servers do within the next seconds, with what they do by themselves. */
+  /** Measures the servers' resource usage over the next `seconds`, including their background activity. */
   async costs(name: string, which: string, seconds: number, most?: number): Promise<Figure[]> {
     const before = await this.#use();
     await sleep(seconds * 1_000);
@@ -189,17 +190,17 @@ class Fleet {
       apiServer: total(({ apiServer }) => apiServer),
       memory: total(({ memory }) => memory),
       watches: total(({ watches }) => watches),
-      // All of them have the same etcd.
+      // All API servers report the same etcd, so use the average.
       etcd: total(({ etcd }) => etcd) / uses.length,
       file: total(({ file }) => file) / uses.length,
     };
   }
 }
 
-/** Of all servers together. */
+/** The resource usage of all servers combined. */
 interface Use extends Pick<ServerUse, 'apiServer' | 'etcd' | 'file' | 'memory' | 'watches'> {
-  /** Seconds. */
+  /** The time of the measurement, in seconds. */
   readonly at: number;
-  /** About Leases. */
+  /** The number of Lease requests. */
   readonly requests: number;
 }

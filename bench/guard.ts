@@ -7,18 +7,18 @@ import setup, { sharedCluster } from '../harness/cluster/shared.ts';
 import type { Figure } from './report.ts';
 import { median } from '../harness/util/statistics.ts';
 
-/** Other sessions in the guarded namespace, such as `npm run bench -- guard 100 1000`. */
+/** The numbers of extra sessions in the guarded namespace, as in `npm run bench -- guard 100 1000`. */
 const given = process.argv.slice(3).filter((word) => word !== '--before-1.36');
 const crowds = given.length > 0 ? given.map(Number) : [0, 5_000];
-/** With the policies for Kubernetes before 1.36, whose writes to locks take long. */
+/** Whether to use the policies for Kubernetes before 1.36, with which writes to locks are slow. */
 const isOld = process.argv.includes('--before-1.36');
 const turns = isOld ? 30 : 400;
 const warmUp = isOld ? 5 : 50;
 const creators = 32;
 
 /**
- * What the guard costs: the same writes in a guarded and in an open namespace, in turns. One writer
- * renews its session. Two others hand a lock to each other: one joins the queue, the other releases.
+ * Measures the guard's overhead by alternating the same writes in a guarded and an unguarded namespace: a session
+ * renewal, a waiter joining the queue, and a handover.
  */
 export async function measure(): Promise<Figure[]> {
   const stop = await setup();
@@ -97,7 +97,7 @@ interface Player {
   session: Lease;
 }
 
-/** A namespace with a lock and two Pods that want it. */
+/** A namespace with a lock and two Pods that compete for it. */
 class Place {
   times = { renewal: [] as number[], join: [] as number[], handover: [] as number[] };
   #lock: Lease;
@@ -145,14 +145,14 @@ class Place {
     [this.#holder, this.#other] = [other, holder];
   }
 
-  /** The session of the holder ends, and the other takes it out. Resolves with the milliseconds of that. */
+  /** Deletes the holder's session and lets the waiter remove the holder. Returns the duration in milliseconds. */
   async settle(): Promise<number> {
     const [holder, other] = [this.#holder, this.#other];
     const { pod } = holder;
     bodyOf(await pod.send('DELETE', pod.name));
     await this.#join(other);
     const started = performance.now();
-    // The API server learns of the end a moment later.
+    // Retry, because the admission policy sees the deletion with a short delay.
     while (
       !(await this.#passOn(other.pod).then(
         () => true,
@@ -176,7 +176,7 @@ class Place {
     return this.#lock;
   }
 
-  /** Takes the holder out and grants the lock to the one that waits. */
+  /** Removes the holder and grants the lock to the waiter. */
   async #passOn(pod: Pod): Promise<Lease> {
     const record = parseRecord(this.#lock);
     const settlement = settle(record, () => false, record.holders[0]?.id);

@@ -67,7 +67,7 @@ serve({
     return start;
   },
 
-  /** The write of a real handover, as text that is there already. */
+  /** Sends the write of a real handover, with a prepared body. */
   putLeast(name: string) {
     const start = monotonic();
     void socket.send('PUT', `${bare.collection}/${name}?timeout=5s`, puts.get(name)?.least ?? '');

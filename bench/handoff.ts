@@ -7,18 +7,18 @@ const locks = 100;
 const waitMilliseconds = 31_000;
 const gapMilliseconds = 20;
 
-/** The function of the worker that passes a lock on. */
+/** For each variant, the worker function that hands the lock over. */
 const releases = { ours: 'release', bare: 'putBare', least: 'putLeast' };
 type Way = keyof typeof releases;
-/** Each follows each of the others equally often. */
+/** Alternate the order, so that each variant follows each other variant equally often. */
 const orders: readonly (readonly Way[])[] = [
   ['ours', 'bare', 'least'],
   ['ours', 'least', 'bare'],
 ];
 
 /**
- * From the call of release in one process to the end of acquire in another, for locks that have
- * waited in parallel for half a minute; beside a bare PUT in the one and its watch event in the other.
+ * Measures the time from `release` in one process until `acquire` resolves in another, for locks whose waiters have
+ * waited for half a minute. The baseline is a bare PUT in one process and its watch event in the other.
  */
 export async function measure(): Promise<Figure[]> {
   await using site = await Site.open();
@@ -31,7 +31,7 @@ export async function measure(): Promise<Figure[]> {
     const names = namesOf(way);
     const versions = await holder.call<string[]>('createBare', names);
     await waiter.call('watchBare', { names, versions });
-    // A holder that does not watch its lock has to read it first, to know who waits.
+    // The holder watches too. Without a watch, it would have to read the Lease first to find the waiters.
     if (way === 'least') await holder.call('watchBare', { names, versions });
   }
   await waiter.call('wait', namesOf('ours'));

@@ -2,9 +2,9 @@ import { monotonic } from '../harness/util/statistics.ts';
 import { serve } from '../harness/process/worker.ts';
 
 /**
- * In the worker: holds locks until it is killed, or waits for them and says when it was granted each.
+ * Called in the worker: holds locks until the process is killed, or waits for locks and reports when each was granted.
  *
- * @param lock - waits for the lock of this name
+ * @param lock - acquires the lock with this name
  */
 export function serveLocks(
   lock: (name: string) => Promise<unknown>,

@@ -1,11 +1,11 @@
 /**
- * Preloaded (`--import`) into a process that shall believe to run in a Pod: where it reads the files
- * of the service account, it gets those of the directory LEASEHOLD_BENCH_SERVICE_ACCOUNT. So the
- * library is used as it is, and neither root nor a mount is needed.
+ * Preloaded (`--import`) to make a process behave as if it ran in a Pod. Reads of the service account files are
+ * redirected to the directory LEASEHOLD_BENCH_SERVICE_ACCOUNT. The library runs unmodified, and neither root nor a
+ * mount is needed.
  */
 import type { PathOrFileDescriptor } from 'node:fs';
 
-// Not imported, as that would load more of Node than the process under measurement may need.
+// Avoid `import`, which would load more of Node.js than the measured process may need.
 const fs = process.getBuiltinModule('node:fs');
 const { syncBuiltinESMExports } = process.getBuiltinModule('node:module');
 const mounted = '/var/run/secrets/kubernetes.io/serviceaccount';

@@ -10,7 +10,7 @@ interface Pod {
   };
 }
 
-/** When the kubelet's reports of deaths arrive on a watch. */
+/** Watches Pods and records when the kubelet reports that a container has exited. */
 export class KubeletReports {
   readonly #ending = new AbortController();
   readonly #deaths = new Map<string, number>();
@@ -24,7 +24,7 @@ export class KubeletReports {
     return reports;
   }
 
-  /** To be asked before a death of this Pod's container: when it will have been reported. */
+  /** Call this before killing the Pod's container. The promise resolves with the time at which the report arrives. */
   ofDeath(pod: string): { readonly at: Promise<number> } {
     const { promise, resolve } = Promise.withResolvers<number>();
     this.#waiting.set(pod, resolve);

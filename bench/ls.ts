@@ -12,15 +12,15 @@ const program = join(import.meta.dirname, '../dist/cli/main.js');
 const leases = 10_000;
 const creators = 16;
 const runs = 5;
-/** Preloaded: the most memory that the process ever had, in KiB, on the descriptor 3. */
+/** A preloaded script that writes the peak memory of the process, in KiB, to file descriptor 3. */
 const preload = `data:text/javascript,process.on('exit', () => {
   process.getBuiltinModule('node:fs').writeSync(3, String(process.resourceUsage().maxRSS));
 })`;
 
-/** What `leasehold ls` costs in a namespace of 10,000 Leases. */
+/** Measures the time and memory of `leasehold ls` in a namespace with 10,000 Leases. */
 export async function measure(): Promise<Figure[]> {
   build();
-  // Stopped with all that is in it: emptying the namespace would take longer than the bench.
+  // Use a dedicated cluster: emptying the namespace afterwards would take longer than the benchmark.
   await using cluster = await startCluster();
   const namespace = await cluster.createNamespace();
   await fill(cluster, namespace);
@@ -64,7 +64,7 @@ async function list(cluster: ClusterAccess, namespace: string): Promise<Run> {
   return { seconds, mebibytes: Number(memory) / 1_024 };
 }
 
-/** Half of them locks, each held by the session next to it. */
+/** Creates the Leases: half are sessions, and half are locks, each held by one of the sessions. */
 async function fill(cluster: ClusterAccess, namespace: string): Promise<void> {
   const path = `/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases`;
   const now = new Date().toISOString().replace('Z', '000Z');

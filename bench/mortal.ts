@@ -1,11 +1,11 @@
 import type { Worker } from '../harness/process/worker.ts';
 
-/** Servers of which some are killed again and again. */
+/** A group of servers, some of which a benchmark kills repeatedly. */
 export interface Mortal {
-  /** A process that uses them; see `steady.ts`. */
+  /** Starts a client process; see `steady.ts`. */
   worker(): Worker | Promise<Worker>;
-  /** Ends what is to die by SIGKILL, all of it at once. */
+  /** Sends SIGKILL to all target processes at once. */
   kill(): Promise<void>;
-  /** Called when the others have taken over. Resolves when everything is as before. */
+  /** Called after the failover. Resolves when the group is complete and healthy again. */
   restore(): Promise<void>;
 }

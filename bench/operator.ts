@@ -25,18 +25,18 @@ const program = join(import.meta.dirname, '../dist/cli/main.js');
 const nodeOptions = '--max-semi-space-size=4 --max-old-space-size=256';
 const idleMilliseconds = 60_000;
 const deaths = 20;
-/** As of a node that goes down: 500 sessions. */
+/** Simulates a node failure: these Pods have 500 sessions. */
 const massPods = 100;
 const longestMilliseconds = 120_000;
 
 /**
- * What `leasehold operator` costs with 5,000 sessions, 10,000 locks and 1,000 Pods, and how fast it
- * reclaims, on the embedded API server. Of the built program.
+ * Measures the resource usage and the reclaim latency of the built `leasehold operator`, with 5,000 sessions, 10,000
+ * locks and 1,000 Pods on the embedded API server.
  */
 export async function measure(): Promise<Figure[]> {
   build();
   let served = 0;
-  // Its heartbeat as the leader is the only thing that it does while nothing happens.
+  // Count the requests. An idle operator should only renew its own leader Lease.
   const server = await ApiServer.start({ onServed: () => (served += 1) });
   const directory = await mkdtemp(join(tmpdir(), 'leasehold-bench-'));
   const { store } = server.handler;
@@ -58,7 +58,7 @@ export async function measure(): Promise<Figure[]> {
     await until(async () => (await (await get('/metrics')).text()).includes(swept));
     const started = { at: monotonic() - start, cpu: processorTimeOf(pid) };
 
-    // The look at the Leases of others, which follows the first sweep, is over by then.
+    // Wait for the scan of foreign Leases, which follows the first sweep.
     await sleep(5_000);
     const before = { at: monotonic(), cpu: processorTimeOf(pid), served };
     await sleep(idleMilliseconds);
@@ -124,7 +124,7 @@ export async function measure(): Promise<Figure[]> {
       {
         name: 'massSeconds',
         value: mass / 1_000,
-        // By then whoever waits would have revoked them without an operator.
+        // After this time, waiters would have revoked the sessions without an operator.
         atMost: 15,
         meaning: `the same of ${String(massPods)} Pods at once: ${String(massPods * sessionsOfPod)} sessions, 100 a second`,
       },
@@ -136,7 +136,10 @@ export async function measure(): Promise<Figure[]> {
   }
 }
 
-/** Milliseconds from the report of the end of these Pods' containers to nothing of them being left. */
+/**
+ * Reports these Pods' containers as exited, and returns the milliseconds until all their sessions and locks are
+ * reclaimed.
+ */
 async function reclaimed(server: ApiServer, pods: readonly number[]): Promise<number> {
   const { store } = server.handler;
   const uids = new Set(pods.map(podUid));

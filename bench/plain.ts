@@ -2,15 +2,15 @@ import { readFileSync } from 'node:fs';
 import { stripTypeScriptTypes } from 'node:module';
 import { join } from 'node:path';
 
-// Plain JavaScript, as in production: what strips types takes 40 MiB itself.
+// These helpers run plain JavaScript, as in production, because Node's type stripping itself takes 40 MiB.
 
-/** Node's arguments for a process that shall believe to run in a Pod; see in-pod.ts. */
+/** The Node.js arguments that make a process behave as if it ran in a Pod; see in-pod.ts. */
 export function preloadArguments(): string[] {
   const preload = Buffer.from(javaScript('in-pod.ts')).toString('base64');
   return ['--import', `data:text/javascript;base64,${preload}`];
 }
 
-/** Node's arguments that run a program of this directory. */
+/** The Node.js arguments that run a program of this directory with its types already stripped. */
 export function stripped(file: string): string[] {
   return ['--input-type=module', '--eval', javaScript(file)];
 }

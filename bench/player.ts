@@ -2,31 +2,31 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { monotonic } from '../harness/util/statistics.ts';
 import { serve } from '../harness/process/worker.ts';
 
-/** What a process takes and gives back; of a counter, what it adds. */
+/** A primitive that a process acquires and releases. For a counter, `acquire` increments it. */
 export interface Primitive {
   acquire(): Promise<unknown>;
   release?(): Promise<unknown>;
 }
 
-/** On the clock that all processes of this machine share. */
+/** An interval on the monotonic clock that all processes of this machine share. */
 export type Span = readonly [start: number, end: number];
 
-/** A process of leasehold or of a peer that does what it is told, and says how long it took. */
+/** A process that runs operations of leasehold or of a peer on request, and reports their duration. */
 export interface Player {
   call(action: keyof Primitive, what: What): Promise<Span>;
-  /** Wants it without pause from `from` until `until`, and returns how many turns of 5 ms it had. */
+  /** Requests the primitive continuously, and returns the number of 5 ms turns it got between `from` and `until`. */
   call(action: 'contend', what: Contest): Promise<number>;
   stop(): Promise<void>;
 }
 
-/** A primitive by its name, and how often, one after the other. */
+/** The name of a primitive, and how many times to repeat the operation. */
 export type What = readonly [primitive: string, times: number];
 
 export type Contest = readonly [primitive: string, from: number, until: number];
 
 export const turnMilliseconds = 5;
 
-/** In the worker: makes a {@link Player} of it. */
+/** Called in the worker: serves the {@link Player} calls for these primitives. */
 export function play(
   primitives: Readonly<Record<string, Primitive>>,
   stop: () => Promise<void>,

@@ -19,10 +19,10 @@ import { median, quantile } from '../harness/util/statistics.ts';
 import { Succession, type Passing } from './succession.ts';
 
 /**
- * A process killed under `leasehold run`, and in turns the holder of PostgreSQL's advisory lock: a
- * process of this host, and one in a Pod.
+ * Measures the failover after a process under `leasehold run` is killed. Alternates with killing the holder of a
+ * PostgreSQL advisory lock, both as a host process and in a Pod.
  *
- * @param host - its address for Pods
+ * @param host - the address at which Pods reach this machine
  */
 export async function supervisedDeaths(
   world: World,
@@ -69,7 +69,7 @@ export async function supervisedDeaths(
   ];
 }
 
-/** What has to wait for a time to pass: nobody tells of the death but the silence. */
+/** Measures the failovers that rely on a TTL, because nothing reports the holder's death. */
 export async function slowDeaths(world: World, redis: Server, deaths: number): Promise<Figure[]> {
   if (deaths === 0) return [];
   const kinds = [alone(world), await clientGo(world), peer(world, 'redlock', redis)];
@@ -91,7 +91,9 @@ export async function slowDeaths(world: World, redis: Server, deaths: number): P
   ];
 }
 
-/** A container killed without supervisor, which the operator reclaims; and the same of client-go's Lease. */
+/**
+ * Measures how fast the operator reclaims the lock of a killed container without a supervisor, and a client-go Lease.
+ */
 export async function reclaimedDeaths(world: World, deaths: number): Promise<Figure[]> {
   if (deaths === 0) return [];
   const kinds = [alone(world), await clientGo(world)];
@@ -102,7 +104,7 @@ export async function reclaimedDeaths(world: World, deaths: number): Promise<Fig
   for (let death = 0; death < deaths; death += 1) {
     await among(world, kinds, `end-${String(death)}`, async ([own, other]) => {
       if (!own || !other) throw new Error('two kinds are needed');
-      // First, as the sessions of the others have to be older.
+      // Measure client-go first, because leasehold's sessions need time to become old enough.
       await optIn(world, other.lock);
       theirs.push(await reclaim(world, kubelet, other));
       ours.push(await reclaim(world, kubelet, own));
@@ -116,7 +118,7 @@ export async function reclaimedDeaths(world: World, deaths: number): Promise<Fig
 }
 
 interface Reclaim extends Passing {
-  /** When the kubelet's report of the death had arrived at a watch. */
+  /** When the kubelet's report of the exit arrived on a watch. */
   readonly reportedAt: number;
 }
 
@@ -157,7 +159,7 @@ async function optIn(world: World, lease: string): Promise<void> {
   await world.client.expect('PATCH', path, { metadata: { labels } }, { contentType });
 }
 
-/** They begin together, as Pods take their time for it. */
+/** Starts the Pods of all contenders in parallel, because Pods start slowly. Deletes them after `work`. */
 async function among<Result>(
   world: World,
   kinds: readonly Contender[],
@@ -180,7 +182,7 @@ async function inTurns(world: World, successions: readonly Succession[]): Promis
   return passings;
 }
 
-/** As the processes of the peers are killed, and says when. */
+/** Kills the holder from the host, in the same way as the peers' processes, and returns the time of the kill. */
 async function killHolder(world: World, { pod, pid }: Line): Promise<number> {
   const { status } = await world.pod(pod);
   const host = hostProcess(status.containerStatuses?.[0]?.containerID ?? '', pid);

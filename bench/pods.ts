@@ -20,24 +20,25 @@ import { median, sum } from '../harness/util/statistics.ts';
 
 const image = 'leasehold.test/leasehold:bench';
 
-/** How often each thing happens. */
+/** The number of repetitions of each scenario. */
 interface Counts {
   readonly supervised: number;
   readonly reclaimed: number;
-  /** Each takes longer than a ttl. */
+  /** Each repetition takes longer than a TTL. */
   readonly slow: number;
   readonly updates: number;
-  /** Each takes half a minute. */
+  /** Each repetition takes half a minute. */
   readonly servers: number;
 }
 
 /**
- * Recovery and hand-over of real Pods on a real node, all of them killed in the same way: under
- * `leasehold run`, beside PostgreSQL's advisory lock; alone, beside client-go and redlock; under the
- * operator, and client-go's beside it. And the time without a leader in a rolling update, and what the death
- * of a lock server costs.
+ * Measures recovery and handover with real Pods on a real node. All holders are killed in the same way. It compares
+ * `leasehold run` with PostgreSQL's advisory lock, unsupervised leasehold with client-go and redlock, and leasehold
+ * with client-go under the operator. It also measures the time without a leader in a rolling update, and the impact of
+ * a lock server's death.
  *
- * `npm run bench -- pods --supervised 20 --slow 3 --reclaimed 6 --updates 3 --servers 20` says how often, 0 for not at all.
+ * `npm run bench -- pods --supervised 20 --slow 3 --reclaimed 6 --updates 3 --servers 20` sets the repetitions. 0 skips
+ * a scenario.
  */
 export async function measure(): Promise<Figure[]> {
   checkPeers('postgres', 'redis');
@@ -47,7 +48,7 @@ export async function measure(): Promise<Figure[]> {
   const archive = join(directory, 'image.tar');
   await buildProjectImage(builder, image);
   await builder.save(image, archive);
-  // Built before anything is measured.
+  // Build the elector before anything is measured.
   await findElector();
   const node = await startNode();
   try {
@@ -88,7 +89,7 @@ function countsOf(words: readonly string[]): Counts {
   };
 }
 
-/** @param host - the address of this host for Pods */
+/** @param host - the address at which Pods reach this machine */
 async function deaths(host: string, counts: Counts): Promise<Figure[]> {
   if (counts.supervised + counts.slow + counts.reclaimed === 0) return [];
   await using postgres = await startPostgres(host);
@@ -98,7 +99,7 @@ async function deaths(host: string, counts: Counts): Promise<Figure[]> {
     return [
       ...(await supervisedDeaths(world, postgres, host, counts.supervised)),
       ...(await slowDeaths(world, { host, port: redis.port }, counts.slow)),
-      // The last, as the operator stays.
+      // This scenario runs last, because the operator stays installed.
       ...(await reclaimedDeaths(world, counts.reclaimed)),
     ];
   } finally {

@@ -5,7 +5,7 @@ import { Site } from './site.ts';
 import { gather } from './teams.ts';
 
 const contests: Contests = {
-  // Without any library: what the server itself takes.
+  // The baseline without any library: the time of the server itself.
   bare: ['a record made and deleted', cycle('bare'), 'curator', 'redis', 'postgres'],
   mutex: ['taken and released', cycle('mutex'), 'curator', 'redis', 'postgres'],
   mutexNext: ['release to the next', handover('mutex'), 'curator', 'redis', 'postgres'],
@@ -36,9 +36,9 @@ const contests: Contests = {
 };
 
 /**
- * Each primitive beside those of Apache Curator on ZooKeeper, redis-semaphore and INCR on Redis, and
- * PostgreSQL's advisory locks, in turns, with three processes of each. etcd, ZooKeeper and PostgreSQL wait for the disk
- * at each write, Redis does not; an advisory lock is no write.
+ * Compares each primitive with Apache Curator on ZooKeeper, redis-semaphore and INCR on Redis, and PostgreSQL's
+ * advisory locks. The contestants alternate, with three processes each. etcd, ZooKeeper and PostgreSQL sync each write
+ * to disk, and Redis does not. An advisory lock involves no write.
  */
 export async function measure(): Promise<Figure[]> {
   const peers = ['curator', 'redis', 'postgres'] as const;

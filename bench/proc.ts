@@ -1,12 +1,12 @@
 import { readFileSync, readdirSync } from 'node:fs';
 
-/** MiB that a process has in memory, or the most that it ever had. */
+/** Returns the current or the peak resident memory of a process, in MiB. */
 export function memoryOf(pid: number | undefined, which: 'VmRSS' | 'VmHWM' = 'VmRSS'): number {
   const status = readFileSync(`/proc/${String(pid)}/status`, 'utf8');
   return Number(new RegExp(`${which}:\\s+(\\d+) kB`).exec(status)?.[1]) / 1_024;
 }
 
-/** Milliseconds of processor time of all its threads, to a hundredth of a second. */
+/** Returns the CPU time of all threads of a process in milliseconds, with a resolution of 10 ms. */
 export function processorTimeOf(pid: number | undefined): number {
   const stat = readFileSync(`/proc/${String(pid)}/stat`, 'utf8');
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
@@ -14,12 +14,12 @@ export function processorTimeOf(pid: number | undefined): number {
 }
 
 /**
- * The process id on this machine of a process in a container of a node that runs here: to kill it as the
- * processes of the peers are killed. A `kubectl exec` would start a program in that container, and that
- * ends just when the supervisor has work to do.
+ * Finds the host PID of a process in a container on the local node, so that it can be killed in the same way as the
+ * peers' processes. `kubectl exec` would start another program in the container, whose exit would coincide with the
+ * supervisor's work.
  *
- * @param containerId - as the kubelet reports it
- * @param pid - as the container knows it
+ * @param containerId - the ID that the kubelet reports
+ * @param pid - the PID inside the container
  */
 export function hostProcess(containerId: string, pid: number): number {
   const name = containerId.replace(/^.*:\/\//, '');
@@ -30,7 +30,7 @@ export function hostProcess(containerId: string, pid: number): number {
       if (pids.length < 2 || Number(pids.at(-1)) !== pid) continue;
       if (readFileSync(`/proc/${String(host)}/cgroup`, 'utf8').includes(name)) return host;
     } catch {
-      // It has ended meanwhile.
+      // The process has exited in the meantime.
     }
   }
   throw new Error(`container ${containerId} has no process ${String(pid)} on this machine`);

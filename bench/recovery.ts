@@ -11,14 +11,14 @@ import { median, monotonic, quantile } from '../harness/util/statistics.ts';
 import { holdSupervised } from './supervised.ts';
 
 const deaths = 60;
-/** A death that costs the whole ttl is the same each time. */
+/** Few repetitions are enough, because a recovery that waits for the TTL always takes about the same time. */
 const slowDeaths = 3;
 const ttlMilliseconds = 15_000;
 
 /**
- * From SIGKILL of the holder to its successor's start, in one run and in turns: leasehold under
- * `leasehold run`, and PostgreSQL's advisory lock, whose server sees the connection end. Beside that
- * what has to wait for a time to pass: leasehold without supervisor and operator, client-go, redlock.
+ * Measures the time from SIGKILL of the holder until the next holder starts. Alternates leasehold under `leasehold run`
+ * with PostgreSQL's advisory lock, whose server sees the connection close. Also measures the systems that wait for a
+ * TTL: leasehold without supervisor and operator, client-go, and redlock.
  */
 export async function measure(): Promise<Figure[]> {
   checkPeers('postgres', 'redis');

@@ -1,14 +1,14 @@
-/** One figure that a bench promises, beside its limit. */
+/** One result of a benchmark, with its optional regression limit. */
 export interface Figure {
   readonly name: string;
   readonly value: number;
   readonly atMost?: number | undefined;
   readonly atLeast?: number | undefined;
-  /** What was measured, for people. */
+  /** A human-readable description of what was measured. */
   readonly meaning: string;
 }
 
-/** A table for people, then the figures alone as one line of JSON. */
+/** Prints a table, followed by the values as one line of JSON. */
 export function print(figures: readonly Figure[]): void {
   const rows = figures.map((figure) => [
     figure.name,

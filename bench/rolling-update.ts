@@ -7,25 +7,28 @@ import type { World } from '../harness/pods/world.ts';
 import { median, sum } from '../harness/util/statistics.ts';
 
 const probeMilliseconds = 50;
-/** Candidates are young if they have stood for half as long as the leader: longer than an update takes twice. */
+/**
+ * Candidates count as young up to half the leader's age, so the old Pods first run for over twice the update's
+ * duration.
+ */
 const settledMilliseconds = 20_000;
 
-/** What a rolling update has cost those who need a leader: milliseconds. */
+/** The leadership gaps of a rolling update, in milliseconds. */
 export interface Update {
-  /** For each leader that ended, from the end of its work until its Lease was free. */
+  /** For each outgoing leader, the time from the end of its work until its Lease was free. */
   readonly releases: readonly number[];
-  /** For each, from then until the work of the next one began. */
+  /** For each outgoing leader, the time from the release until the next leader started to work. */
   readonly successions: readonly number[];
-  /** For which nobody led, in all. */
+  /** The total time without a leader. */
   readonly leaderless: number;
-  /** Median of a bare write to the API server, from this process, meanwhile. */
+  /** The median latency of a bare write from this process to the API server during the update. */
   readonly write: number;
 }
 
 /**
- * Replaces three replicas that elect a leader.
+ * Performs a rolling update of three replicas that elect a leader.
  *
- * @param isOperated - whether an operator labels the leader, which is replaced last then
+ * @param isOperated - whether an operator labels the leader, so that the leader is replaced last
  */
 export async function rollingUpdate(world: World, isOperated: boolean): Promise<Update> {
   if (isOperated) await installOperator(world, '--set', 'operator.leaderLabel=true');
@@ -40,7 +43,7 @@ export async function rollingUpdate(world: World, isOperated: boolean): Promise<
     return (await world.pods('app')).find((name) => holder.startsWith(name));
   });
   await world.story.until('its lead', ({ pod, event }) => pod === leader && event === 'leads');
-  // Each Pod tells by a stream of its own.
+  // Each Pod has its own log stream, so wait until the old Pods' logs are complete.
   await world.story.untilEnded(old);
   const terms = world.story.told('leads').sort((a, b) => Number(a.fence) - Number(b.fence));
   const [releases, successions] = [[] as number[], [] as number[]];
@@ -56,7 +59,7 @@ export async function rollingUpdate(world: World, isOperated: boolean): Promise<
   return { releases, successions, leaderless: sum(releases) + sum(successions), write };
 }
 
-/** The median of the writes that are sent, one after the other, while something else goes on. */
+/** Sends sequential writes while `act` runs, and returns their median latency. */
 async function writesDuring(world: World, act: () => Promise<void>): Promise<number> {
   await world.create('/api/v1', 'configmaps', { metadata: { name: 'probe' } });
   const path = `${world.path('/api/v1', 'configmaps')}/probe`;

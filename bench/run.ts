@@ -1,6 +1,6 @@
 /**
- * `npm run bench -- NAME`: measures on a real API server, and prints a table and then one line of
- * JSON. Each figure stands beside the limit that it is held to.
+ * `npm run bench -- NAME` runs a benchmark on a real API server. It prints a table of the results and their limits,
+ * followed by one line of JSON.
  */
 import { print, type Figure } from './report.ts';
 

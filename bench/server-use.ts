@@ -6,23 +6,23 @@ import type { Cluster } from '../harness/cluster/server.ts';
 
 const longRunning = /^apiserver_longrunning_requests\{([^}]*)\} (\S+)$/gm;
 
-/** What an API server and its etcd have used since they started, as they count it. */
+/** The resource usage of an API server and its etcd since they started, from their metrics. */
 export interface ServerUse {
   readonly requests: RequestCounts;
-  /** Of Leases, that are open. */
+  /** The number of open Lease watches. */
   readonly watches: number;
-  /** Processor time in seconds. */
+  /** CPU time, in seconds. */
   readonly apiServer: number;
   readonly etcd: number;
   /** Resident bytes of the API server. */
   readonly memory: number;
-  /** Bytes of keys and values. */
+  /** Bytes of keys and values written to etcd. */
   readonly stored: number;
   /** Bytes in use in etcd's file. */
   readonly file: number;
 }
 
-/** @param server - one of its API servers */
+/** @param server - one of the cluster's API servers */
 export async function serverUse(
   cluster: Cluster,
   server: ClusterAccess = cluster,

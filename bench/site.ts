@@ -10,8 +10,8 @@ const serviceAccount = 'bench';
 const verbs = ['get', 'watch', 'create', 'update', 'patch', 'delete'];
 
 /**
- * A real API server with a namespace and a service account, as a Pod would find them. Uses the
- * cluster that `npm run cluster` names in the environment, else starts one of its own.
+ * The environment of a benchmark: a real API server with a namespace and a service account. Uses the cluster of
+ * `npm run cluster` if its environment variable is set, and otherwise starts one.
  */
 export class Site implements AsyncDisposable {
   readonly cluster: ClusterAccess;
@@ -43,7 +43,7 @@ export class Site implements AsyncDisposable {
     });
   }
 
-  /** On a cluster of its own, whose writes wait for the disk as in production. */
+  /** Starts a dedicated cluster that syncs writes to disk, as in production. */
   static async openDurable(): Promise<Site> {
     const cluster = await startCluster({ isDurable: true });
     return Site.on(cluster, () => cluster.stop());
@@ -63,7 +63,7 @@ export class Site implements AsyncDisposable {
     return new Site(cluster, namespace, directory, end);
   }
 
-  /** The environment of a process in a new Pod; node needs {@link inPodArguments} with it. */
+  /** Creates a Pod object and returns the environment that simulates it. Start Node.js with {@link inPodArguments}. */
   async podEnvironment(): Promise<Record<string, string>> {
     this.#pods += 1;
     const name = `pod-${String(this.#pods)}`;
@@ -86,7 +86,7 @@ export class Site implements AsyncDisposable {
     };
   }
 
-  /** Starts a program of this directory in a Pod of its own. */
+  /** Starts a program of this directory in its own simulated Pod. */
   async worker(file: string, environment: Record<string, string> = {}): Promise<Worker> {
     const program = join(import.meta.dirname, file);
     const all = { ...(await this.podEnvironment()), ...environment };
@@ -102,5 +102,5 @@ export class Site implements AsyncDisposable {
   }
 }
 
-/** Node's arguments for a process that shall believe to run in a Pod. */
+/** The Node.js arguments that make a process behave as if it ran in a Pod. */
 export const inPodArguments = ['--import', join(import.meta.dirname, 'in-pod.ts')];

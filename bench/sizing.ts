@@ -16,7 +16,7 @@ const pods = { uid: '7a5d6e7c-3b0f-4b4e-9d2a-5f1c8e6b9a10', name: 'billing-7d9f8
 
 /** The bytes that sessions and locks take in etcd. `test/cluster/api/requests.test.ts` counts the requests. */
 export async function measure(): Promise<Figure[]> {
-  // All that etcd counts is then of this bench.
+  // Use a dedicated cluster, so that etcd's metrics cover only this benchmark.
   await using cluster = await startCluster();
   const namespace = await cluster.createNamespace();
   const path = `/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases`;
@@ -25,7 +25,7 @@ export async function measure(): Promise<Figure[]> {
   return figures;
 }
 
-/** Sessions renewed as the library does it. */
+/** Measures the storage cost of renewing sessions the way the library does. */
 async function renewal(cluster: Cluster, namespace: string, path: string): Promise<Figure[]> {
   const leases: Lease[] = [];
   for (let at = 0; at < sessions; at += 1) {
@@ -35,7 +35,7 @@ async function renewal(cluster: Cluster, namespace: string, path: string): Promi
       identity: pods.name,
       ttl: 15,
       now: microTime(Date.now()),
-      // Nobody collects garbage in this cluster.
+      // The owner does not have to exist, because this cluster has no garbage collector.
       owner: { apiVersion: 'v1', kind: 'Pod', name: pods.name, uid: pods.uid },
       container: 'main',
     });
@@ -63,7 +63,7 @@ async function renewal(cluster: Cluster, namespace: string, path: string): Promi
   ];
 }
 
-/** A lock that so many wait for, written again and again. */
+/** Measures the storage cost of writing a lock that has `count` waiters. */
 async function lockRecord(cluster: Cluster, path: string, count: number): Promise<Figure> {
   const entry = (at: number, seen?: bigint): string =>
     formatEntry({
@@ -102,7 +102,7 @@ async function lockRecord(cluster: Cluster, path: string, count: number): Promis
   };
 }
 
-/** Bytes that one write costs etcd. */
+/** Returns the bytes that one write adds to etcd. */
 async function storage(
   cluster: Cluster,
   writes: number,
@@ -112,12 +112,12 @@ async function storage(
   const before = await serverUse(cluster);
   let next = 0;
   const worker = async (): Promise<void> => {
-    // Each writes to its own, so that no version is missed.
+    // Each writer updates its own Leases, so that no write conflicts.
     const own = next++;
     for (let at = own; at < writes; at += concurrency) await write(at);
   };
   await Promise.all(Array.from({ length: concurrency }, worker));
-  // The file is written in batches.
+  // Wait for etcd to commit its batch to the file.
   await sleep(1_000);
   const after = await serverUse(cluster);
   return {

@@ -1,4 +1,4 @@
-/** An idle client, that holds many locks when told to. Runs stripped of its types, see start.ts. */
+/** An idle client that acquires many locks on command. start.ts strips the types from this file before it runs it. */
 import { once } from 'node:events';
 import type * as library from '../src/index.ts';
 
@@ -13,7 +13,7 @@ const names = Array.from(
   { length: Number(process.env.HELD_LOCKS) },
   (_, index) => `held-${String(index)}`,
 );
-/** One after the other: the garbage of a burst is the burst's, and not of what is held. */
+/** Acquires sequentially, so that the garbage of a burst is not attributed to the held locks. */
 async function acquireAll(): Promise<library.Held[]> {
   const held: library.Held[] = [];
   for (const name of names) held.push(await leasehold.lock(name).acquire());

@@ -19,12 +19,12 @@ const program = join(root, 'dist/cli/main.js');
 const runs = 9;
 const processes = 5;
 const heldLocks = 1_000;
-/** A process that has just started is still busy with itself. */
+/** Time for a process to finish its startup work before its memory is measured. */
 const settleMilliseconds = 3_000;
-/** What a released lock leaves in the process is gone by then. */
+/** Time after which a released lock has no state left in the process. */
 const lingerMilliseconds = 7_000;
 
-/** What the built package costs a process: time to load, memory and connections. */
+/** Measures the load time, memory and connections that the built package adds to a process. */
 export async function measure(): Promise<Figure[]> {
   build();
   await using site = await Site.open();
@@ -78,15 +78,15 @@ interface Memory {
   readonly idle: number;
   /** With the first locks held. */
   readonly holding: number;
-  /** After their release. */
+  /** After the first locks were released. */
   readonly released: number;
-  /** With as many held again. */
+  /** With the same number of locks held again. */
   readonly again: number;
   readonly connections: number;
 }
 
 async function memory(environment: Record<string, string>): Promise<Memory> {
-  // With the same preload, which is the bench's and not the library's.
+  // The baseline uses the same preload, because the preload belongs to the benchmark and not to the library.
   const idle = ['--input-type=module', '--eval', 'setInterval(() => {}, 1000)'];
   const bare = spawn('node', [...preloadArguments(), ...idle], { cwd: root });
   const client = spawn('node', [...preloadArguments(), ...stripped('start-client.ts')], {
@@ -145,7 +145,7 @@ function sockets({ pid }: ChildProcess): number {
   }).length;
 }
 
-/** What a file descriptor is, such as `socket:[4711]`; nothing when it has just been closed. */
+/** Returns a file descriptor's target, such as `socket:[4711]`, or an empty string if it was just closed. */
 function readLink(file: string): string {
   try {
     return readlinkSync(file);
@@ -156,7 +156,7 @@ function readLink(file: string): string {
 
 type Timed = () => Promise<number>;
 
-/** Median milliseconds of each, which take turns, so that both meet the same machine. */
+/** Returns the median milliseconds of both variants. They alternate, so that both run under the same load. */
 async function compared(ours: Timed, theirs: Timed): Promise<readonly [number, number]> {
   const times: (readonly [number, number])[] = [];
   for (let count = 0; count < runs; count += 1) times.push([await ours(), await theirs()]);

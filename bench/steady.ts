@@ -4,7 +4,7 @@ import { monotonic } from '../harness/util/statistics.ts';
 import { serve } from '../harness/process/worker.ts';
 
 const pauseMilliseconds = 2;
-/** Before a caller repeats what has failed. */
+/** Delay before a caller retries a failed call. */
 const retryMilliseconds = 25;
 const pollMilliseconds = 5;
 
@@ -14,17 +14,17 @@ interface Hold {
   release(): Promise<unknown>;
 }
 
-/** What has happened since the last call. */
+/** The statistics since the previous report. */
 export interface Told {
-  /** Milliseconds that the longest wait for a free lock, or for its release, took. */
+  /** The longest time that acquiring or releasing a free lock took, in milliseconds. */
   readonly longest: number;
-  /** Of the locks that are held all the time. */
+  /** The number of permanently held locks that were lost. */
   readonly lost: number;
-  /** Calls that had to be repeated. */
+  /** The number of calls that had to be retried. */
   readonly failed: number;
 }
 
-/** One name in each part of a lock server. Others get the same names. */
+/** Returns one lock name for each lock server partition. The peers use the same names. */
 function names(prefix: string): string[] {
   const found = new Map<number, string>();
   for (let number = 0; found.size < PARTITIONS; number += 1) {
@@ -35,16 +35,17 @@ function names(prefix: string): string[] {
 }
 
 /**
- * In the worker: 16 callers that take free locks without pause, each its own one, while the process holds 16 others.
+ * Called in the worker: 16 callers continuously acquire and release one uncontended lock each, while the process holds
+ * 16 other locks.
  *
- * @param acquire - waits for the lock for as long as it takes
+ * @param acquire - acquires a lock without a timeout
  */
 export function steady(
   acquire: (name: string) => Promise<Hold>,
   stop: () => Promise<unknown>,
 ): void {
   const kept = new Map<string, Hold>();
-  /** For each caller, when it asked for the lock that it was granted last. */
+  /** For each caller, when it requested the lock that it most recently acquired. */
   const askedAt = new Map<string, number>();
   let working: Promise<unknown> = Promise.resolve();
   let isOver = false;
@@ -70,7 +71,7 @@ export function steady(
       const held = await insist(() => acquire(name));
       longest = Math.max(longest, monotonic() - start);
       askedAt.set(name, start);
-      // The server may as well die now: then this caller would not see the wait for the next one.
+      // Time the release too: if the server dies now, the caller waits here instead of in the next acquire.
       const releasedAt = monotonic();
       await insist(() => held.release());
       longest = Math.max(longest, monotonic() - releasedAt);
@@ -83,7 +84,7 @@ export function steady(
       for (const name of names('kept')) await keep(name);
       working = Promise.all(names('taken').map(work));
     },
-    /** Resolves when each caller has been granted a lock that it asked for after this call. */
+    /** Resolves when every caller has acquired a lock that it requested after this call. */
     async granted() {
       const start = monotonic();
       while (askedAt.size < PARTITIONS || Math.min(...askedAt.values()) < start) {

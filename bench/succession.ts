@@ -4,14 +4,16 @@ import { eventually } from '../harness/process/program.ts';
 import type { World } from '../harness/pods/world.ts';
 import type { Contender } from './contender.ts';
 
-/** One holds, two wait. The kubelet lets a container that ends again and again wait, so they are new each time. */
+/**
+ * One Pod holds and two wait. Each round uses new Pods, because the kubelet backs off after repeated container exits.
+ */
 const pods = 3;
-/** The machine has nothing else to do by then. */
+/** Time for the machine to become idle before the kill. */
 const pauseMilliseconds = 2_000;
 
-/** Some Pods of one kind: one holds a lock, the others wait. */
+/** A group of Pods of one contender: one holds a lock, and the others wait. */
 export class Succession implements AsyncDisposable {
-  /** Its name, where Pods of this kind can be told one. */
+  /** The lock's name, for contenders whose Pods accept one. */
   readonly lock: string;
   readonly #world: World;
   readonly #contender: Contender;
@@ -24,7 +26,7 @@ export class Succession implements AsyncDisposable {
     this.#names = Array.from({ length: pods }, (_, index) => `${this.lock}-${String(index)}`);
   }
 
-  /** @param prefix - what the names of the lock and of the Pods begin with; each time another one */
+  /** @param prefix - the prefix of the lock's and the Pods' names; must differ in each round */
   static async begin(world: World, contender: Contender, prefix: string): Promise<Succession> {
     const succession = new Succession(world, contender, prefix);
     for (const name of succession.#names) {
@@ -36,16 +38,16 @@ export class Succession implements AsyncDisposable {
     return succession;
   }
 
-  /** The first one. */
+  /** Waits for the first holder. */
   async holder(): Promise<Line> {
     const [holder] = await this.#told('holds', 1);
     return holder;
   }
 
   /**
-   * Lets the holder be killed, and waits for the next one.
+   * Kills the holder and waits for the next one.
    *
-   * @param kill - returns when it did so
+   * @param kill - kills the holder and returns the time of the kill
    */
   async next(kill: (holder: Line) => Promise<number>): Promise<Passing> {
     const holder = await this.holder();
@@ -83,12 +85,12 @@ export class Succession implements AsyncDisposable {
   }
 }
 
-/** One death; both in milliseconds since 1970, on the clock of the node. */
+/** One failover. Both times are Unix time in milliseconds, on the node's clock. */
 export interface Passing {
   readonly killedAt: number;
-  /** When the next one had the lock. */
+  /** When the next holder acquired the lock. */
   readonly grantedAt: number;
-  /** Whether that was in the container that the kubelet has started again. */
+  /** Whether the next holder was the killed Pod's restarted container. */
   readonly isSamePod: boolean;
 }
 

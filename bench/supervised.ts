@@ -14,7 +14,7 @@ export interface Holder {
   readonly ended: Promise<unknown>;
 }
 
-/** Of the built program, as in production. */
+/** Starts a lock holder under the built `leasehold run`, as in production. */
 export async function holdSupervised(
   environment: Record<string, string>,
   lock: string,

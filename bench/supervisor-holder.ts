@@ -1,4 +1,4 @@
-/** Holds a lock until it is killed. Runs stripped of its types, see supervised.ts. */
+/** Holds a lock until it is killed. supervised.ts strips the types from this file before it runs it. */
 import type * as library from '../src/index.ts';
 
 const { connect } = (await import(process.env.LEASEHOLD_BUILD ?? '')) as typeof library;

@@ -7,7 +7,7 @@ import { startClient } from './peers/peer-worker.ts';
 
 type Start = () => Player | Promise<Player>;
 
-/** Each starts the server of a peer, and returns how to start a process that uses it. */
+/** Each function starts a peer's server, and returns a function that starts a client process. */
 const starts = {
   async redis(ends: AsyncDisposableStack): Promise<Start> {
     const redis = ends.use(await startRedis());
@@ -32,14 +32,14 @@ export const rivals: readonly Rival[] = ['redis', 'postgres', 'curator', 'etcd']
 export type Contestant = 'leasehold' | Rival;
 export type Teams = ReadonlyMap<Contestant, readonly Player[]>;
 
-/** So many processes are started at a time. */
+/** The number of processes that are started concurrently. */
 const atATime = 4;
 
 /**
- * Starts so many processes of leasehold, and of each peer.
+ * Starts `size` processes for leasehold and for each peer.
  *
- * @param ends - ends them
- * @param ours - starts one of leasehold
+ * @param ends - collects the processes and servers to stop
+ * @param ours - starts one leasehold process
  */
 export async function gather(
   ends: AsyncDisposableStack,
@@ -59,7 +59,7 @@ export async function gather(
       const count = Math.min(atATime, size - team.length);
       const more = await Promise.all(Array.from({ length: count }, async () => start()));
       team.push(...more);
-      // The first turn of each, so that it has connected.
+      // Run one cycle in each process, so that it is connected before the measurement.
       for (const player of more) {
         await player.call('acquire', ['mutex', 1]);
         await player.call('release', ['mutex', 1]);
@@ -69,7 +69,7 @@ export async function gather(
   return teams;
 }
 
-/** In this order, or backwards in every second round, so that all meet the same machine. */
+/** Reverses the order in every second round, so that changes in the machine's load affect all contestants equally. */
 export function inTurn<T>(contestants: Iterable<T>, round: number): readonly T[] {
   const all = [...contestants];
   return round % 2 === 0 ? all : all.toReversed();

@@ -1,7 +1,7 @@
 /**
- * Writes the API reference in `docs/`. With `--check`, it writes nothing and fails if the reference is not current.
+ * Writes the API reference in `docs/`. With `--check`, it writes nothing and fails if the reference is outdated.
  *
- *     npm run reference
+ * Run it with `npm run reference`.
  */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

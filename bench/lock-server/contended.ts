@@ -5,12 +5,12 @@ import { gather, inTurn, rivals, type Contestant } from '../teams.ts';
 import { Servers } from './servers.ts';
 
 const processes = 32;
-/** The first one is not counted. */
+/** The first round is a warm-up and is not counted. */
 const rounds = 4;
 const leadMilliseconds = 500;
 const windowMilliseconds = 4_000;
 
-/** One lock that 32 processes want without pause, each holding it for 5 ms. */
+/** Measures one lock that 32 processes request continuously, each holding it for 5 ms. */
 export async function contended(site: Site): Promise<Figure[]> {
   await using ends = new AsyncDisposableStack();
   const servers = ends.use(await Servers.start(site, 'contended', 2));

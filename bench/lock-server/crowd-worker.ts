@@ -16,7 +16,7 @@ const each = <T>(locks: number, make: (client: Leasehold, name: string) => T): T
   );
 
 serve({
-  /** Connects so many clients, each as a process of its own would. */
+  /** Connects `count` independent clients, as if each ran in its own process. */
   async open(count: number) {
     while (clients.length < count) {
       const client = await connect();
@@ -31,7 +31,7 @@ serve({
     const holds = each(locks, (client, name) => client.server(service).lock(name).acquire());
     held.push(...(await Promise.all(holds)));
   },
-  /** Each client waits for as many locks, all of which are taken. */
+  /** Each client waits for this number of locks, all of which are already held. */
   wait(locks: number) {
     const { signal } = waiting;
     const more = each(locks, (client, name) =>
@@ -44,7 +44,7 @@ serve({
     waits.push(...more);
     return Promise.resolve();
   },
-  /** Bytes of this process that are in use. */
+  /** Returns the heap usage of this process, in bytes. */
   used() {
     collectGarbage();
     return process.memoryUsage().heapUsed;

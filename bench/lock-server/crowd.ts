@@ -13,10 +13,10 @@ const clientsOfEach = 20;
 const locksOfClient = 1_000;
 const locks = processes * clientsOfEach * locksOfClient;
 const windowMilliseconds = 30_000;
-/** Memory that was only needed for the moment has been given back by then. */
+/** Time for temporary memory to be freed before a measurement. */
 const settledMilliseconds = 5_000;
 
-/** 100 clients of 3 servers that hold 100,000 locks: what that takes of memory and of the API server. */
+/** Measures memory usage and API server load while 100 clients of 3 servers hold 100,000 locks. */
 export async function crowd(site: Site): Promise<Figure[]> {
   await using servers = await Servers.start(site, 'crowd', 3);
   const { server: redis, authority } = await startRedisTls();
@@ -70,13 +70,13 @@ export async function crowd(site: Site): Promise<Figure[]> {
   ];
 }
 
-/** Bytes. */
+/** Memory usage, in bytes. */
 interface Use {
   readonly server: number;
   readonly clients: number;
 }
 
-/** For each lock. */
+/** Returns the memory growth per lock. */
 function grown(before: Use, after: Use): Use {
   return {
     server: (after.server - before.server) / locks,
@@ -96,7 +96,7 @@ function resident(pid: number): number {
   return memoryOf(pid) * 2 ** 20;
 }
 
-/** Requests about Leases, while the clients only hold. */
+/** Measures the rate of Lease requests while the clients only hold their locks. */
 async function requestsASecond({ cluster }: Site): Promise<number> {
   const before = await cluster.countRequests();
   const start = performance.now();

@@ -8,7 +8,7 @@ import { Servers } from './servers.ts';
 
 const deaths = 25;
 
-/** From SIGKILL of a holder under `leasehold run` until the next process has its lock. */
+/** Measures the time from SIGKILL of a holder under `leasehold run` until the next process holds the lock. */
 export async function death(site: Site): Promise<Figure[]> {
   await using servers = await Servers.start(site, 'death', 2);
   await using postgres = await startPostgres();

@@ -11,17 +11,17 @@ import { Servers } from './servers.ts';
 
 const deaths = 20;
 const replicas = 3;
-/** Varies, or each death would come at the same moment between two heartbeats. */
+/** Random, so that the kills do not always fall on the same point between two heartbeats. */
 const settledMilliseconds = (): number => 1_000 + Math.random() * 1_000;
 
-/** The process of a server is killed, as by the kernel when memory runs out. Its supervisor starts it again. */
+/** Kills a server process, like the OOM killer. Its supervisor restarts it. */
 export async function killed(site: Site): Promise<Figure[]> {
   await using servers = await Servers.start(site, 'killed', replicas);
   const mortal = mortalOf(servers, 1, (server) => servers.crash(server));
   return await measured('killed', 'the process of one of 3 servers', mortal, { ms: 300, lost: 0 });
 }
 
-/** A server and its supervisor are killed, and nobody proves that they are dead. */
+/** Kills a server and its supervisor, so that no process can report the death to the other servers. */
 export async function vanished(site: Site): Promise<Figure[]> {
   await using servers = await Servers.start(site, 'vanished', replicas);
   const mortal = mortalOf(servers, 1, (server) => servers.vanish(server));
@@ -31,10 +31,10 @@ export async function vanished(site: Site): Promise<Figure[]> {
   });
 }
 
-/** So that the new servers listen some 3 s after the deaths, as Pods do whose image is on the node. */
+/** Chosen so that the new servers listen about 3 s after the kill, like Pods whose image is already on the node. */
 const outageMilliseconds = 1_500;
 
-/** All servers and their supervisors are killed, and others start. */
+/** Kills all servers and their supervisors, and starts new ones. */
 export async function outage(site: Site): Promise<Figure[]> {
   await using servers = await Servers.start(site, 'outage', replicas);
   const starts: number[] = [];
@@ -62,7 +62,7 @@ export async function killedRedis(): Promise<Figure[]> {
   return await measured('redis', 'the master of Redis with 2 replicas and 3 Sentinels', redis);
 }
 
-/** @param count - how many die at a time: the oldest ones */
+/** @param count - the number of servers to kill at once, oldest first */
 function mortalOf(
   servers: Servers,
   count: number,
@@ -77,7 +77,7 @@ function mortalOf(
       return Promise.resolve();
     },
     async restore() {
-      // A supervisor lets a server wait that crashes again and again, so each has only one crash.
+      // Replace each victim, because a supervisor backs off when its server crashes repeatedly.
       await Promise.all(victims.map((victim) => servers.end(victim)));
       while (servers.processes.length < replicas) await servers.add();
       await servers.untilReady();
@@ -85,7 +85,7 @@ function mortalOf(
   };
 }
 
-/** Kills again and again, and tells how long callers waited for free locks, and how many held ones were lost. */
+/** Kills servers repeatedly, and reports how long callers waited for free locks and how many held locks were lost. */
 async function measured(
   name: string,
   what: string,

@@ -8,7 +8,7 @@ import { Servers } from './servers.ts';
 import { startClient } from '../peers/peer-worker.ts';
 
 const rounds = 24;
-/** Not counted: the programs are compiled while they run. */
+/** These rounds are not counted, because the JIT is still compiling. */
 const warmUpRounds = 4;
 const pairs = 1_500;
 const crowdMilliseconds = 700;
@@ -19,8 +19,8 @@ interface Samples {
 }
 
 /**
- * Locks that nobody else wants: one caller after the other, and 100 callers at once. One server beside one Redis, and two servers,
- * which is the least that applications should have.
+ * Measures uncontended locks, with one caller and with 100 concurrent callers. Compares one Redis with one lock server,
+ * and with two, the minimum that applications should run.
  */
 export async function free(site: Site): Promise<Figure[]> {
   await using single = await Servers.start(site, 'free', 1);
@@ -73,7 +73,7 @@ export async function free(site: Site): Promise<Figure[]> {
   ];
 }
 
-/** A client that only sends the messages of a lock, to so many servers that only answer them. */
+/** Starts a baseline client that only sends the lock messages, and servers that only respond to them. */
 async function plainClient(site: Site, servers: number): Promise<Worker> {
   const start = (): Promise<Worker> => site.worker('lock-server/plain-worker.ts');
   const client = await start();

@@ -4,7 +4,7 @@ import type { Site } from '../site.ts';
 import { gather, rivals } from '../teams.ts';
 import { Servers } from './servers.ts';
 
-/** From a release until the next process has the lock for which it waits. */
+/** Measures the time from a release until the waiting process holds the lock. */
 export async function handovers(site: Site): Promise<Figure[]> {
   await using ends = new AsyncDisposableStack();
   const servers = ends.use(await Servers.start(site, 'handover', 2));

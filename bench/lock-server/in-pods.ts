@@ -10,28 +10,30 @@ import { hostProcess } from '../proc.ts';
 import type { Figure } from '../report.ts';
 import { median } from '../../harness/util/statistics.ts';
 
-/** As the chart has it by default. */
+/** The chart's default. */
 const replicas = 3;
 const lookMilliseconds = 500;
 const longestMilliseconds = 120_000;
-/** The application reports once a second: the waits of a handover are not those of the next death. */
+/** Longer than the application's one-second report interval, so that earlier waits do not count for the next kill. */
 const settledMilliseconds = (): number => 1_500 + Math.random() * 1_000;
 
 interface Death {
   readonly name: string;
   readonly meaning: string;
   readonly atMost: number;
-  /** Resolves when the server has ended. */
+  /** Kills the server, and resolves when it has exited. */
   happen(world: World, pod: string, init: number): Promise<void> | void;
 }
 
-/** Each Pod has them once, as supervisor and kubelet delay a server that ends again and again. */
+/**
+ * Each Pod suffers each kind of death only once, because the supervisor and the kubelet back off after repeated exits.
+ */
 const deaths: readonly Death[] = [
   {
     name: 'serverProcess',
     meaning: 'SIGKILL of its process',
     atMost: 300,
-    // The init has started the supervisor, and that the server.
+    // The server is the child of the supervisor, which is the child of init.
     happen: (_world, _pod, init) => void process.kill(childOf(childOf(init)), 'SIGKILL'),
   },
   {
@@ -51,7 +53,7 @@ const deaths: readonly Death[] = [
   },
 ];
 
-/** One of three lock servers dies, with the operator, while three Pods take hundreds of locks a second. */
+/** Kills one of three lock servers while the operator runs and three Pods take hundreds of locks per second. */
 export async function serverDeaths(world: World, rounds: number): Promise<Figure[]> {
   await beginOrders(world);
   const waits = deaths.map((): number[] => []);
@@ -86,7 +88,7 @@ export async function serverDeaths(world: World, rounds: number): Promise<Figure
   ];
 }
 
-/** Waits until each server has its share of the locks. Resolves with their Pods. */
+/** Waits until each server owns its share of the partitions, and returns the names of the servers' Pods. */
 async function untilBalanced(world: World): Promise<string[]> {
   const path = world.path('/apis/coordination.k8s.io/v1', 'leases');
   for (const until = Date.now() + longestMilliseconds; Date.now() < until;) {

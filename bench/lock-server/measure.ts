@@ -7,7 +7,7 @@ type Part = (site: Site) => Promise<Figure[]>;
 
 const ALL: readonly Peer[] = ['redis', 'postgres', 'curator'];
 
-/** Each with the programs of others that it needs. */
+/** The scenarios, each with the third-party programs that it needs. */
 const parts: Record<string, readonly [load: () => Promise<Part>, peers: readonly Peer[]]> = {
   free: [async () => (await import('./free.ts')).free, ['redis']],
   handover: [async () => (await import('./handover.ts')).handovers, ALL],
@@ -23,8 +23,8 @@ const parts: Record<string, readonly [load: () => Promise<Part>, peers: readonly
 };
 
 /**
- * The lock server beside those that applications use for such locks, each part with servers of its own. The contestants of a part
- * take turns, so that all meet the same machine.
+ * Compares the lock server with the systems that applications use for such locks. Each scenario starts its own servers.
+ * The contestants alternate, so that all run under the same machine load.
  */
 export async function measure(): Promise<Figure[]> {
   const wanted = process.argv.slice(3);
@@ -35,7 +35,7 @@ export async function measure(): Promise<Figure[]> {
     return { name, load: part[0], peers: part[1] };
   });
   checkPeers(...chosen.flatMap(({ peers }) => peers));
-  // Before the API server, which would close connections meanwhile.
+  // Build before starting the API server, which would close idle connections during the build.
   build();
   await using site = await Site.open();
   const figures: Figure[] = [];
@@ -44,7 +44,7 @@ export async function measure(): Promise<Figure[]> {
     const start = performance.now();
     const found = await part(site);
     figures.push(...found);
-    // A later part may fail.
+    // Print the results immediately, because a later scenario may fail.
     const told = found.map((figure) => `${figure.name} ${figure.value.toPrecision(4)}`);
     const took = (performance.now() - start) / 1_000;
     console.error(`${name}, ${took.toFixed(0)} s: ${told.join(', ')}`);

@@ -1,11 +1,11 @@
 import { monotonic } from '../../harness/util/statistics.ts';
 
-/** Takes the lock of this name, which is free, and gives it back. */
+/** Acquires and releases the uncontended lock with this name. */
 type Pair = (name: string) => Promise<void>;
 
 const callers = 100;
 
-/** Milliseconds of each of so many pairs of one caller. */
+/** Runs acquire-release pairs sequentially, and returns the duration of each in milliseconds. */
 export async function oneByOne(pair: Pair, pairs: number): Promise<number[]> {
   const times: number[] = [];
   for (let order = 0; order < pairs; order += 1) {
@@ -16,7 +16,7 @@ export async function oneByOne(pair: Pair, pairs: number): Promise<number[]> {
   return times;
 }
 
-/** Pairs a second of 100 callers in one process, each with locks of its own. */
+/** Returns the acquire-release pairs per second of 100 concurrent callers in one process, each with its own locks. */
 export async function crowd(pair: Pair, milliseconds: number): Promise<number> {
   const start = monotonic();
   const until = start + milliseconds;

@@ -5,7 +5,7 @@ import { dial, tlsNetwork } from '../../src/lock-server/server/tls-network.ts';
 import { serve } from '../../harness/process/worker.ts';
 import { crowd, oneByOne } from './pairs.ts';
 
-// What the messages of a free lock cost between processes of Node. Each is answered at once: nobody keeps or checks anything.
+// A baseline: the cost of exchanging lock messages between Node.js processes, without any lock state or validation.
 
 type Message = readonly [kind: string, partition: number, id: number, ...more: unknown[]];
 type Send = (message: Message) => void;
@@ -14,7 +14,7 @@ const servers: Send[] = [];
 const waiting = new Map<number, () => void>();
 let ids = 0;
 
-/** Sends the messages of one moment together. */
+/** Batches the messages of one event loop turn into a single write. */
 function sender(channel: Channel): Send {
   let out = '';
   const flush = (): void => {

@@ -9,7 +9,7 @@ declare module 'ioredis' {
   }
 }
 
-/** As the documentation of Redis has it: who has lost the lock must not release that of the next one. */
+/** The release script from the Redis documentation. It keeps a former holder from releasing the next holder's lock. */
 const free = `if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) else return 0 end`;
 const ttlMilliseconds = 30_000;
 

@@ -4,7 +4,7 @@ import { createAuthority, createServingCertificate } from '../../harness/cluster
 import { freePort } from '../../harness/process/ports.ts';
 import { PeerServer, peerDirectory } from '../../harness/databases/peer-server.ts';
 
-/** One Redis without persistence that speaks TLS, and the authority that its clients trust. */
+/** Starts a Redis with TLS and without persistence. Also returns the CA certificate for its clients. */
 export async function startRedisTls(): Promise<{ server: PeerServer; authority: string }> {
   const directory = await peerDirectory();
   const authority = await createAuthority();

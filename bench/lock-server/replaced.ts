@@ -7,23 +7,23 @@ import { Servers } from './servers.ts';
 
 const replicas = 3;
 const updates = 7;
-/** What the kubelet and the controllers take at least to see that a Pod is ready. */
+/** The minimum time that the kubelet and the controllers need to notice that a Pod is ready. */
 const readyMilliseconds = 300;
 const settledMilliseconds = 3_000;
 
-/** The longest wait for a free lock while servers are replaced one after the other. */
+/** Measures the longest wait for a free lock during a rolling update of the servers. */
 export async function replaced(site: Site): Promise<Figure[]> {
   await using servers = await Servers.start(site, 'replaced', replicas);
   const client = await servers.worker('steady-worker.ts');
   await client.call('begin');
   await sleep(settledMilliseconds);
-  // Not counted: the first request for each part waits for a write to the API server.
+  // Discard these results: the first request for each partition waits for a write to the API server.
   await client.call('told');
   await sleep(settledMilliseconds);
   const quiet = await client.call<Told>('told');
   const told: Told[] = [];
   while (told.length < updates) {
-    // As a Deployment does it: a new one first, then the end of an old one.
+    // Like a Deployment, start a new server before stopping an old one.
     for (const old of servers.processes) {
       await servers.add();
       await servers.untilReady();

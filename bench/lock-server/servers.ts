@@ -6,11 +6,11 @@ import type { Worker } from '../../harness/process/worker.ts';
 
 const program = join(import.meta.dirname, '../../dist/cli/main.js');
 
-/** `leasehold server` in processes of their own, each as in a Pod. */
+/** Runs `leasehold server` processes, each in a simulated Pod. */
 export class Servers implements AsyncDisposable {
   readonly #name: string;
   readonly #site: Site;
-  /** With the port of each one's probes. */
+  /** The running servers, each with the port of its health probes. */
   readonly #running = new Map<SupervisedProcess, string>();
   readonly #workers: Worker[] = [];
 
@@ -29,24 +29,24 @@ export class Servers implements AsyncDisposable {
     return [...this.#running.keys()];
   }
 
-  /** The process ids of the servers themselves. */
+  /** The PIDs of the server processes, not of their supervisors. */
   get pids(): readonly number[] {
     return this.processes.flatMap(serversOf);
   }
 
-  /** By which workers find them. */
+  /** The environment with which workers find these servers. */
   get environment(): Record<string, string> {
     return { LEASEHOLD_BENCH_SERVER: this.#name };
   }
 
-  /** Starts a program of this directory that uses them, in a Pod of its own. */
+  /** Starts a worker from this directory that uses these servers, in its own simulated Pod. */
   async worker(file: string): Promise<Worker> {
     const worker = await this.#site.worker(join('lock-server', file), this.environment);
     this.#workers.push(worker);
     return worker;
   }
 
-  /** Starts one, and returns when clients can connect to it. */
+  /** Starts a server, and resolves when clients can connect to it. */
   async add(): Promise<void> {
     const environment = Object.entries(await this.#site.podEnvironment());
     const flags = ['--port', '0', '--http-port', '0', '--advertise', '127.0.0.1'];
@@ -76,7 +76,7 @@ export class Servers implements AsyncDisposable {
     throw new Error(`the lock server has ended: ${said}`);
   }
 
-  /** Until each of them owns its share of the locks and grants them: then its Pod is ready. */
+  /** Waits until every server is ready, which means that it owns and serves its share of the locks. */
   async untilReady(): Promise<void> {
     for (const port of this.#running.values()) {
       await eventually(
@@ -86,12 +86,12 @@ export class Servers implements AsyncDisposable {
     }
   }
 
-  /** Ends the process of a server as a crash does. Its supervisor starts it again. */
+  /** Kills a server process to simulate a crash. Its supervisor restarts it. */
   crash(server: SupervisedProcess): void {
     for (const pid of serversOf(server)) process.kill(pid, 'SIGKILL');
   }
 
-  /** Ends a server and its supervisor at once, as the end of their node does. */
+  /** Kills a server and its supervisor together, to simulate a node failure. */
   vanish(server: SupervisedProcess): void {
     process.kill(-server.pid, 'SIGKILL');
   }
@@ -102,7 +102,7 @@ export class Servers implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    // Before the servers, without which those who wait would go on for ever.
+    // Stop the workers first, because without servers their waiting calls would never end.
     await Promise.all(this.#workers.map((worker) => worker.stop()));
     await Promise.all(this.processes.map((server) => this.end(server)));
   }

@@ -1,6 +1,6 @@
 /**
- * `contender.ts postgres|redlock NAME`, in a Pod: takes a lock of a peer and keeps it, and tells so as the
- * example application of `test/e2e` does.
+ * `contender.ts postgres|redlock NAME` runs in a Pod. It acquires and keeps a lock of a peer, and logs the same events
+ * as the test application in `harness/pods/app.ts`.
  */
 import { Redlock } from '@sesamecare-oss/redlock';
 import { Redis } from 'ioredis';
@@ -23,11 +23,11 @@ async function postgres(): Promise<void> {
 
 async function redlock(): Promise<void> {
   const ttl = Number(process.env.PEER_TTL_MILLISECONDS);
-  // Its own defaults, but for trying until the lock is there.
+  // Use redlock's defaults, except that it retries until it gets the lock.
   const client = new Redlock([new Redis(port, host)], { retryCount: -1 });
   tell('waiting');
   let held = await client.acquire([name], ttl);
-  // As often as leasehold renews a session.
+  // Extend the lock as often as leasehold renews a session.
   setInterval(() => {
     void held.extend(ttl).then((extended) => {
       held = extended;

@@ -4,10 +4,10 @@ import type { Worker } from '../../harness/process/worker.ts';
 import type { PeerServer } from '../../harness/databases/peer-server.ts';
 import { startClient } from './peer-worker.ts';
 
-/** The next one has asked, and waits, by then. */
+/** Long enough for the waiter to send its request. */
 const gapMilliseconds = 100;
 
-/** Milliseconds from SIGKILL of who holds a lock of a peer to the next one's start. */
+/** Returns the milliseconds from SIGKILL of the holder of a peer's lock until the waiter holds the lock. */
 export async function peerDeath(
   server: PeerServer,
   program: string,

@@ -1,6 +1,6 @@
 import type { ClientHttp2Session, IncomingHttpHeaders } from 'node:http2';
 
-/** One call by gRPC: whether the message is compressed, its length, and the message. */
+/** Makes a unary gRPC call. Each message is prefixed with a compression flag and its length. */
 export async function call(
   session: ClientHttp2Session,
   method: string,
@@ -25,7 +25,7 @@ export async function call(
   return Buffer.concat(parts).subarray(prefix.length);
 }
 
-/** Fields of a protobuf message: a text or bytes of up to 127 bytes, or a number. */
+/** Encodes a protobuf field: either a number, or up to 127 bytes. */
 export function field(number: number, value: Buffer | number): Buffer {
   if (typeof value !== 'number') {
     return Buffer.concat([Buffer.from([(number << 3) | 2, value.length]), value]);
@@ -36,7 +36,7 @@ export function field(number: number, value: Buffer | number): Buffer {
   return Buffer.from([...bytes, rest]);
 }
 
-/** The second field of an answer, which follows the header. */
+/** Returns the second field of a response, which follows the header field. */
 export function second(answer: Buffer): Buffer {
   const at = 2 + (answer[1] ?? 0);
   return answer.subarray(at + 2, at + 2 + (answer[at + 1] ?? 0));

@@ -5,7 +5,7 @@ import { startEtcdMembers } from './etcd.ts';
 import type { PeerServer } from '../../harness/databases/peer-server.ts';
 import { peerWorker } from './peer-worker.ts';
 
-/** An etcd of three members, of which the leader is killed. */
+/** An etcd cluster with three members, whose leader the benchmark kills. */
 export class EtcdMembers implements Mortal, AsyncDisposable {
   readonly #members: readonly PeerServer[];
   #killed: PeerServer | undefined;
@@ -48,13 +48,13 @@ export class EtcdMembers implements Mortal, AsyncDisposable {
   }
 }
 
-/** Asks a member for a metric. */
+/** Reads a boolean metric from a member. */
 async function isTrue({ port }: PeerServer, metric: string): Promise<boolean> {
   try {
     const answer = await fetch(`http://127.0.0.1:${String(port)}/metrics`);
     return (await answer.text()).includes(`\netcd_server_${metric} 1\n`);
   } catch {
-    // It does not listen yet.
+    // The member is not listening yet.
     return false;
   }
 }

@@ -2,7 +2,7 @@ import { connect } from 'node:http2';
 import { play } from '../player.ts';
 import { call, field, second } from './etcd-client.ts';
 
-/** Of the lease that its locks belong to, in seconds: longer than the bench. */
+/** The TTL of the etcd lease that owns the locks, in seconds. It outlasts the benchmark. */
 const ttl = 3_600;
 
 const session = connect(`http://127.0.0.1:${process.env.PEER_PORT ?? ''}`);

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { steady } from '../steady.ts';
 import { call, field, second } from './etcd-client.ts';
 
-/** As etcd's own client has them: seconds of a session's lease, and milliseconds until it connects again. */
+/** The defaults of etcd's own client: the session TTL in seconds, and the reconnect delay in milliseconds. */
 const ttl = 60;
 const reconnectMilliseconds = 1_000;
 
@@ -14,7 +14,7 @@ let turn = 0;
 function dial(port: string): void {
   const session = connect(`http://127.0.0.1:${port}`);
   session.on('connect', () => connected.push(session));
-  // It closes then.
+  // An error is followed by `close`, which reconnects.
   session.on('error', () => undefined);
   session.on('close', () => {
     const at = connected.indexOf(session);
@@ -23,7 +23,7 @@ function dial(port: string): void {
   });
 }
 
-/** By all members in turns, as etcd's own client does. */
+/** Sends requests to the members round-robin, like etcd's own client. */
 function ask(method: string, message: Buffer): Promise<Buffer> {
   turn += 1;
   const session = connected[turn % connected.length];

@@ -3,13 +3,13 @@ import { findEtcd } from '../../harness/cluster/binaries.ts';
 import { freePort } from '../../harness/process/ports.ts';
 import { PeerServer, peerDirectory } from '../../harness/databases/peer-server.ts';
 
-/** One etcd with its default settings: it waits for the disk at each write. */
+/** Starts one etcd with default settings, so it syncs each write to disk. */
 export async function startEtcd(): Promise<PeerServer> {
   const only = await place('only');
   return start(only, [only]);
 }
 
-/** A cluster of three members, with default settings too. */
+/** Starts an etcd cluster with three members and default settings. */
 export async function startEtcdMembers(): Promise<PeerServer[]> {
   const places = await Promise.all(['first', 'second', 'third'].map(place));
   return Promise.all(places.map((one) => start(one, places)));

@@ -1,11 +1,11 @@
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 
-/** The address of this host that another one reaches it by: the one it would be sent something from. */
+/** Returns the local address at which `host` can reach this machine: the source address of the route to `host`. */
 export async function ownAddressFor(host: string): Promise<string> {
   const socket = createSocket('udp4');
   try {
-    // Sends nothing; the port means nothing.
+    // Connecting a UDP socket sends nothing, so the port is arbitrary.
     socket.connect(9, host);
     await once(socket, 'connect');
     return socket.address().address;

@@ -8,7 +8,7 @@ const client = new Client({
   database: 'postgres',
 });
 await client.connect();
-// One at a time, as `if not exists` does not stand two who come together.
+// Serialize the setup with a lock, because concurrent `create table if not exists` statements can fail.
 await client.query(`
   begin;
   select pg_advisory_xact_lock(0);

@@ -3,7 +3,7 @@ import { serveLocks } from '../holding.ts';
 
 serveLocks(
   async (name) => {
-    // A session of its own for each lock: one that waits answers nothing else.
+    // Use one connection per lock, because a connection that waits for a lock cannot run other queries.
     const client = new Client({
       host: '127.0.0.1',
       port: Number(process.env.PEER_PORT),

@@ -11,8 +11,8 @@ import { peerWorker } from './peer-worker.ts';
 const NAME = 'mymaster';
 
 /**
- * A Redis with two replicas and three Sentinels, of which the master is killed. The servers have their default settings, and the
- * Sentinels those of the tutorial in Redis' documentation.
+ * A Redis master with two replicas and three Sentinels. The benchmark kills the master. The servers use default
+ * settings, and the Sentinels use those of the tutorial in the Redis documentation.
  */
 export class RedisSentinel implements Mortal, AsyncDisposable {
   readonly #servers: readonly PeerServer[];
@@ -49,12 +49,12 @@ export class RedisSentinel implements Mortal, AsyncDisposable {
 
   async restore(): Promise<void> {
     await this.#killed?.restart();
-    // The Sentinels would do so, too, some seconds later.
+    // Make the old master a replica now. The Sentinels would do the same a few seconds later.
     if (this.#killed) await follow(this.#killed, await this.#master());
     await this.#untilWhole();
   }
 
-  /** The port of the present one, as the Sentinels tell it to clients. */
+  /** Returns the port of the current master, as the Sentinels report it to clients. */
   async #master(): Promise<number> {
     const [sentinel] = this.#sentinels;
     if (!sentinel) throw new Error('there are three');
@@ -62,7 +62,7 @@ export class RedisSentinel implements Mortal, AsyncDisposable {
     return Number((await ask<readonly string[]>(sentinel.port, 'sentinel', ...words))[1]);
   }
 
-  /** Until the next failover can be as the first one. */
+  /** Waits until the group has fully recovered, so that every failover starts from the same state. */
   async #untilWhole(): Promise<void> {
     await eventually('two replicas that are up to date', async () => {
       const state = await ask<string>(await this.#master(), 'info', 'replication');
@@ -107,13 +107,13 @@ async function startSentinel(master: number): Promise<PeerServer> {
   return PeerServer.start(port, directory, 'redis-server', [file, '--sentinel']);
 }
 
-/** Makes it a replica. */
+/** Makes the server a replica of the master. */
 async function follow({ port }: PeerServer, master: number): Promise<void> {
   await ask(port, 'replicaof', '127.0.0.1', String(master));
 }
 
 async function ask<T>(port: number, command: string, ...words: readonly string[]): Promise<T> {
-  // It tries again until the server listens.
+  // The client retries until the server listens.
   const client = new Redis(port, '127.0.0.1').on('error', () => undefined);
   try {
     return (await client.call(command, ...words)) as T;

@@ -7,7 +7,7 @@ const redis = new Redis({
   sentinels: ports.map((port) => ({ host: '127.0.0.1', port })),
   name: process.env.PEER_NAME ?? '',
 });
-// It connects again by itself.
+// The client reconnects by itself.
 redis.on('error', () => undefined);
 
 steady(

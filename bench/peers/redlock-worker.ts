@@ -3,7 +3,7 @@ import { Redis } from 'ioredis';
 import { serveLocks } from '../holding.ts';
 
 const redis = new Redis(Number(process.env.PEER_PORT), '127.0.0.1');
-// Its own defaults, but for trying until the lock is there.
+// Use redlock's defaults, except that it retries until it gets the lock.
 const redlock = new Redlock([redis], { retryCount: -1 });
 const ttl = Number(process.env.PEER_TTL_MILLISECONDS);
 

@@ -21,7 +21,9 @@ const BACKENDS = [
   { name: 'lease', path: '', what: 'in a Lease', cycles: 10 },
 ] as const;
 
-/** A free lock taken and released by each client, over the same two requests by its language's standard HTTP client. */
+/**
+ * Compares an uncontended acquire and release in each client with the same two requests from a standard HTTP client.
+ */
 export async function measureClients(site: Site): Promise<Figure[]> {
   await using directory = await mkdtempDisposable(join(tmpdir(), 'leasehold-drivers-'));
   await using _ = await Servers.start(site, SERVICE, 1);
@@ -43,7 +45,7 @@ export async function measureClients(site: Site): Promise<Figure[]> {
   return figures;
 }
 
-/** The median milliseconds of a cycle. The two ways alternate, so that both meet the same load. */
+/** Returns the median milliseconds of a cycle. The two variants alternate, so that both run under the same load. */
 async function compare(driver: Driver, cycles: number): Promise<{ client: number; http: number }> {
   const times = { client: [] as number[], http: [] as number[] };
   const ways = ['client', 'http'] as const;

@@ -51,7 +51,7 @@ function namesOf(kind: string, count: number): string[] {
   return Array.from({ length: count }, (_, index) => `${kind}-${String(index)}`);
 }
 
-/** Does this with all of them, some at a time. */
+/** Calls `act` for every item, with limited concurrency. */
 async function each(all: readonly string[], act: (one: string) => Promise<void>): Promise<void> {
   const left = all.values();
   const caller = async (): Promise<void> => {

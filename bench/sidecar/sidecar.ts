@@ -9,10 +9,10 @@ import { memoryOf } from '../proc.ts';
 import type { Site } from '../site.ts';
 
 const program = join(import.meta.dirname, '../../dist/cli/main.js');
-/** What was only needed for the moment has been given back by then. */
+/** Time for temporary memory to be freed before a measurement. */
 const settledMilliseconds = 5_000;
 
-/** The built `leasehold sidecar` in a process of its own, as in a Pod. */
+/** Runs the built `leasehold sidecar` in a simulated Pod. */
 export class Sidecar implements AsyncDisposable {
   readonly url: string;
   readonly #child: ChildProcess;
@@ -27,7 +27,7 @@ export class Sidecar implements AsyncDisposable {
     return Sidecar.#spawn(site, [...preloadArguments(), program, 'sidecar', '--port', '0']);
   }
 
-  /** A plain HTTP server in its place: what Node and HTTP cost without any lock. */
+  /** Starts a plain HTTP server instead, as a baseline for the cost of Node.js and HTTP without locks. */
   static plain(site: Site): Promise<Sidecar> {
     return Sidecar.#spawn(site, stripped('sidecar/plain-server.ts'));
   }
@@ -53,7 +53,7 @@ export class Sidecar implements AsyncDisposable {
     }
   }
 
-  /** Its memory in MiB, when it has been idle for some seconds. */
+  /** Returns the resident memory in MiB, after a few idle seconds. */
   async resident(): Promise<number> {
     await sleep(settledMilliseconds);
     return memoryOf(this.#child.pid);

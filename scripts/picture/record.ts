@@ -8,21 +8,21 @@ import type { Run, RunEvent } from './run.ts';
 
 const WORKERS = ['A', 'B', 'C'] as const;
 const TURN_MS = 3_000;
-/** Enough to join the queue, so that the workers wait in the order of their names. */
+/** Long enough for a worker to join the queue, so that the workers wait in the order of their names. */
 const BETWEEN_WAITERS_MS = 300;
-/** From when another worker has the lock of the frozen one until that one wakes up. */
+/** How long the frozen worker stays frozen after another worker has acquired its lock. */
 const ASLEEP_MS = 1_500;
 const AFTERWARDS_MS = 2_300;
-/** Only a program that hangs takes longer. */
+/** Timeout for each step. Only a program that hangs takes longer. */
 const LONGEST_MS = 300_000;
 
 const SIGNALS = { killed: 'SIGKILL', frozen: 'SIGSTOP', woken: 'SIGCONT' } as const;
-/** Built, as in production: from its sources, it would have to load much of them when the worker dies. */
+/** Use the build, as in production. Run from source, the supervisor would load many modules when the worker dies. */
 const LEASEHOLD = new URL('../../dist/cli/main.js', import.meta.url).pathname;
 
-/** Runs three workers on an API server of their own, kills one, freezes one, and notes what happens. */
+/** Runs three workers on an embedded API server, kills one, freezes one, and records the events. */
 export async function record(): Promise<Run> {
-  // Never on a cluster of the user's.
+  // Never use the user's cluster.
   process.env.KUBECONFIG = '';
   await using stage = await Stage.start();
   await using database = await Database.start();
@@ -44,7 +44,7 @@ export async function record(): Promise<Run> {
   database.strike('A', 'killed');
   await database.next('holds');
   await pause(TURN_MS);
-  // Before it has an answer: it writes when it wakes up.
+  // Freeze the worker before it receives the response to its read, so that it writes after it resumes.
   database.moments.once('read', () => database.strike('B', 'frozen'));
   await database.next('holds');
   await pause(ASLEEP_MS);
@@ -54,20 +54,20 @@ export async function record(): Promise<Run> {
   return { workers: WORKERS, events: database.events, milliseconds: database.now() };
 }
 
-/** Knows all that a database has to know to refuse late writes, and notes what happens to the workers that ask it. */
+/** A minimal fake database that rejects writes with a stale fencing token, and records what happens to the workers. */
 class Database implements AsyncDisposable {
   readonly events: RunEvent[] = [];
-  /** `refused`, and each question of a worker. */
+  /** Emits `refused` for a rejected request, and otherwise the name of the request. */
   readonly moments = new EventEmitter();
   readonly #workers = new Map<string, { readonly pid: number; readonly ready: ServerResponse }>();
   readonly #server = createServer((request, response) => {
     const [, worker = '', question = '', value = ''] = (request.url ?? '').split('/');
-    // A worker that was frozen would write to a connection that has ended.
+    // Disable keep-alive: a worker that was frozen would reuse a closed connection.
     response.setHeader('connection', 'close');
     this.#answer(worker, question, value, response);
   });
   #highestFence = 0n;
-  /** When the first worker had the lock. */
+  /** When the first worker acquired the lock. */
   #startedAt: number | undefined;
 
   static async start(): Promise<Database> {
@@ -85,14 +85,14 @@ class Database implements AsyncDisposable {
     return performance.now() - this.#startedAt;
   }
 
-  /** Lets the worker ask for the lock. */
+  /** Lets the worker request the lock. */
   begin(worker: string): void {
     this.#workers.get(worker)?.ready.end();
   }
 
   strike(worker: string, how: keyof typeof SIGNALS): void {
     this.#note(worker, how);
-    // The worker itself: its supervisor has to find out.
+    // Signal only the worker, so that its supervisor has to detect the exit.
     process.kill(this.#workers.get(worker)?.pid ?? NaN, SIGNALS[how]);
     if (how === 'killed') this.#workers.delete(worker);
   }
@@ -106,7 +106,7 @@ class Database implements AsyncDisposable {
       try {
         process.kill(pid, 'SIGKILL');
       } catch {
-        // It has ended.
+        // The process has already exited.
       }
     }
     this.#server.closeAllConnections();
@@ -116,7 +116,7 @@ class Database implements AsyncDisposable {
 
   #answer(worker: string, question: string, value: string, response: ServerResponse): void {
     if (question === 'ready') {
-      // It gets its answer when it is to begin.
+      // Hold the response back until `begin` is called.
       this.#workers.set(worker, { pid: Number(value), ready: response });
       this.moments.emit('ready');
       return;
@@ -127,7 +127,7 @@ class Database implements AsyncDisposable {
     if (question === 'holds') this.#note(worker, 'holds');
     if (isLate) {
       this.#note(worker, 'refused');
-      // It ends now, and its process id may soon be that of another program.
+      // The worker exits now, and its PID may be reused by another program.
       this.#workers.delete(worker);
     }
     this.moments.emit(isLate ? 'refused' : question);

@@ -1,8 +1,8 @@
 /** What happened to the workers of a recorded run. */
 export interface Run {
-  /** In the order in which they asked for the lock. */
+  /** In the order in which they requested the lock. */
   readonly workers: readonly string[];
-  /** In order. */
+  /** Sorted by time. */
   readonly events: readonly RunEvent[];
   readonly milliseconds: number;
 }
@@ -11,22 +11,22 @@ export interface RunEvent {
   /** Milliseconds since the start. */
   readonly at: number;
   readonly worker: string;
-  /** `refused`: the database has refused a write, by its fencing token. */
+  /** `refused` means that the database rejected a write because of its fencing token. */
   readonly type: 'holds' | 'killed' | 'frozen' | 'woken' | 'refused';
 }
 
-/** A time, in milliseconds since the start of the run. */
+/** An interval, in milliseconds since the start of the run. */
 export interface Span {
   readonly from: number;
   readonly to: number;
 }
 
-/** All that happened to one worker. */
+/** The history of one worker. */
 interface Life {
-  /** When it was killed, or stopped its work as a write was refused; else the end of the run. */
+  /** When the worker was killed or stopped after a rejected write. Otherwise the end of the run. */
   readonly end: number;
   readonly isKilled: boolean;
-  /** With their places in the order of fencing tokens: the tokens themselves are long. */
+  /** `turn` is the hold's rank by fencing token. It is shown instead of the token, which is too long. */
   readonly holds: readonly (Span & { readonly turn: number })[];
   readonly freezes: readonly Span[];
   readonly refusals: readonly number[];
@@ -62,10 +62,10 @@ interface Caption {
   readonly text: string;
 }
 
-/** To people, what takes no longer happens at once. */
+/** A delay up to this long is described as immediate. */
 const AT_ONCE_MS = 100;
 
-/** Tells the run in a few short sentences, each shown until the next one. */
+/** Describes the run in short captions. Each is shown until the next one starts. */
 export function captionsOf({ workers, events }: Run): Caption[] {
   const captions: Caption[] = [];
   for (const [index, event] of events.entries()) {
@@ -75,7 +75,7 @@ export function captionsOf({ workers, events }: Run): Caption[] {
   return captions;
 }
 
-/** @param all - the workers, if nothing has been told yet */
+/** @param all - all workers for the first caption, and empty for later captions */
 function captionOf(
   event: RunEvent,
   later: readonly RunEvent[],

@@ -1,9 +1,9 @@
-/** The finished picture stays for this long before it starts again. */
+/** How long the final frame is shown before the animation restarts. */
 const REST_MS = 2_500;
-/** How long a text takes to appear and to go. */
+/** How long a text takes to fade in or out. */
 const FADE_MS = 200;
 
-/** Places the moments of a run, from left to right in the picture and one after the other in its animation. */
+/** Maps the times of a run to x coordinates and to animation keyframes. */
 export class Timeline {
   readonly #left: number;
   readonly #right: number;
@@ -11,7 +11,7 @@ export class Timeline {
   readonly #loop: number;
   readonly #shown: string[] = [];
 
-  /** @param milliseconds - how long the run took: it is played as fast as it was */
+  /** @param milliseconds - the duration of the run, which is played in real time */
   constructor(left: number, right: number, milliseconds: number) {
     this.#left = left;
     this.#right = right;
@@ -24,7 +24,7 @@ export class Timeline {
     return Math.round(x * 10) / 10;
   }
 
-  /** Returns the class of what appears at one moment and goes at another, or with the whole picture. */
+  /** Returns the CSS class for an element that is visible from `from` until `until`, by default until the loop ends. */
   show(from: number, until = this.#loop): string {
     const name = `show-${String(this.#shown.length + 1)}`;
     const hidden = `0%, ${this.#percent(from)} { opacity: 0 }`;
@@ -34,7 +34,7 @@ export class Timeline {
     return name;
   }
 
-  /** Moves `cover` away from what has happened, and plays all that is shown for a time. */
+  /** Returns the CSS that slides `cover` to the right and animates the elements registered with `show`. */
   css(): string {
     const shown = this.#shown.map((_, index) => `show-${String(index + 1)}`);
     const animations = ['scene', 'cover', ...shown].map(

@@ -1,17 +1,17 @@
 import ts from 'typescript';
 
-/** What the reference says about one export. */
+/** The reference documentation of one export. */
 export interface Entry {
   readonly name: string;
-  /** Markdown, in which links are still `{@link Lock.run}`. */
+  /** Markdown with unresolved links such as `{@link Lock.run}`. */
   readonly text: string;
-  /** The heading under which each member stands, by names such as `Lock.run`. */
+  /** Maps each member, such as `Lock.run`, to the heading under which it is documented. */
   readonly headings: ReadonlyMap<string, string>;
 }
 
 type Typed = ts.ParameterDeclaration | ts.PropertyDeclaration | ts.SignatureDeclaration;
 
-/** Describes exports. `isExported` tells which types a reader can find in the reference. */
+/** Generates the documentation of exports. `isExported` returns whether a type has its own entry in the reference. */
 export class Describer {
   readonly #checker: ts.TypeChecker;
   readonly #isExported: (symbol: ts.Symbol) => boolean;
@@ -22,8 +22,8 @@ export class Describer {
   }
 
   /**
-   * @param isValue - whether applications can call or construct it
-   * @throws Error if it names a type of this project that is not exported
+   * @param isValue - whether applications can call or construct the export
+   * @throws Error if the export refers to a type of this project that is not exported
    */
   describe(name: string, declaration: ts.Declaration, isValue: boolean): Entry {
     const headings = new Map([[name, name]]);
@@ -35,7 +35,7 @@ export class Describer {
       ts.isTypeAliasDeclaration(declaration) &&
       ts.isConditionalTypeNode(declaration.type)
     ) {
-      // Its code is for the compiler.
+      // Omit the definition of a conditional type, which would not help readers.
       parts.push(comment(declaration));
     } else if (catalogue.some(ts.isLiteralTypeNode)) {
       parts.push(comment(declaration));
@@ -76,7 +76,7 @@ export class Describer {
         const isStatic = (ts.getCombinedModifierFlags(member) & ts.ModifierFlags.Static) !== 0;
         const signature = `${isStatic ? 'static ' : ''}${name}${this.#signature(member)}`;
         const text = comment(member);
-        // One paragraph needs no heading, also with errors.
+        // A method with one short paragraph, optionally followed by its errors, gets no heading of its own.
         const [, ...others] = text.split('\n\n');
         const isBrief = text.length < 300 && others.every((part) => part.startsWith('Errors: '));
         headings.set(full, isBrief ? owner : full);
@@ -143,7 +143,7 @@ export class Describer {
   }
 }
 
-/** The symbol itself, if this one only imports or exports it. */
+/** Resolves an import or export alias to the original symbol. */
 export function resolved<S extends ts.Symbol | undefined>(symbol: S, checker: ts.TypeChecker): S {
   const isAlias = symbol !== undefined && (symbol.flags & ts.SymbolFlags.Alias) !== 0;
   return isAlias ? (checker.getAliasedSymbol(symbol) as S) : symbol;
@@ -153,7 +153,7 @@ export function isInternal(node: ts.Node): boolean {
   return ts.getJSDocTags(node).some(({ tagName }) => ['internal', 'hidden'].includes(tagName.text));
 }
 
-/** Whether it is an interface without any comment inside, which says all by its code. */
+/** Whether the declaration is an interface without member comments, which can be shown as plain code. */
 function isPlain(declaration: ts.Declaration): declaration is ts.InterfaceDeclaration {
   if (!ts.isInterfaceDeclaration(declaration) || declaration.heritageClauses) return false;
   return declaration.members.every((one) => ts.getJSDocCommentsAndTags(one).length === 0);
@@ -166,13 +166,13 @@ function isHidden(member: ts.ClassElement | ts.TypeElement): boolean {
   );
 }
 
-/** The members of a long union. The page that its comment names explains each of them. */
+/** Returns the members of a long union. They are explained on the page that the union's comment refers to. */
 function catalogueOf(declaration: ts.Declaration): readonly ts.TypeNode[] {
   const type = ts.isTypeAliasDeclaration(declaration) ? declaration.type : undefined;
   return type && ts.isUnionTypeNode(type) && type.types.length > 10 ? type.types : [];
 }
 
-/** The comment as Markdown: text, parameters, result and errors. Examples are on the pages that it names. */
+/** Converts a doc comment to Markdown: text, parameters, result and errors. Examples are omitted. */
 function comment(declaration: ts.Node): string {
   const found = ts.getJSDocCommentsAndTags(declaration).findLast(ts.isJSDoc);
   const tags = (found?.tags ?? []).map((tag) => {

@@ -34,10 +34,10 @@ Everything that \`leasehold/testing\` exports. [testing.md](testing.md) introduc
 const ORIGIN = '<!-- Written by `npm run reference` from the comments in src/. -->';
 
 /**
- * The API reference, by path: the comments of everything that the package exports.
+ * Returns the API reference pages by path, generated from the doc comments of everything the package exports.
  *
- * @param root - of the project
- * @throws Error if a comment links to something that is not exported, or a type names it
+ * @param root - the project's root directory
+ * @throws Error if a comment or a type refers to something that is not exported
  */
 export async function referencePages(root: string): Promise<Map<string, string>> {
   const program = programOf(root);
@@ -88,7 +88,7 @@ function programOf(root: string): ts.Program {
   return ts.createProgram(paths, config?.options ?? {});
 }
 
-/** Makes links of `{@link Lock.run}`, and of pages that comments name, such as `docs/locks.md`. */
+/** Converts `{@link Lock.run}` and page names such as `docs/locks.md` to Markdown links. */
 function withLinks(text: string, targets: ReadonlyMap<string, string>): string {
   return (
     text

@@ -14,7 +14,7 @@ interface Answer {
   readonly error?: string;
 }
 
-/** Apache Curator and ZooKeeper, as Maven fetches them. */
+/** Runs Apache Curator and ZooKeeper, which Maven downloads. */
 export class Curator implements AsyncDisposable {
   readonly #classPath: string;
   readonly #server: PeerServer;
@@ -24,7 +24,7 @@ export class Curator implements AsyncDisposable {
     this.#server = server;
   }
 
-  /** Starts one ZooKeeper with its default settings: it waits for the disk at each write. */
+  /** Starts one ZooKeeper with default settings, so it syncs each write to disk. */
   static async start(): Promise<Curator> {
     checkPeers('curator');
     const directory = await peerDirectory();
