@@ -43,16 +43,21 @@ export async function measure(): Promise<Figure[]> {
     { name: 'rate2', value: rate(2), meaning: meaning(2) },
     { name: 'rate8', value: rate(8), atLeast: 0.95 * rate(2), meaning: meaning(8) },
     { name: 'rate32', value: rate(most), atLeast: 0.6 * rate(2), meaning: meaning(most) },
-    { name: 'jain', value: jain, atLeast: 0.99, meaning: `fairness among ${String(most)}` },
+    {
+      name: 'jain',
+      value: jain,
+      atLeast: 0.99,
+      meaning: `Jain's fairness index, ${String(most)} processes`,
+    },
     ...[8, most].map((count) => ({
       name: `conflicts${String(count)}`,
       value: median(runsOf(count).map(({ conflicts }) => conflicts)),
-      meaning: `refused releases for each join of the queue, among ${String(count)}`,
+      meaning: `release conflicts per queue join, ${String(count)} processes`,
     })),
     ...[2, 8, most].map((count) => ({
       name: `least${String(count)}`,
       value: least(count),
-      meaning: `turns per second of only the writes and watches of ${String(count)}`,
+      meaning: `baseline: turns per second with only the writes and watches of ${String(count)} processes`,
     })),
   ];
 }

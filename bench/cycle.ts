@@ -32,9 +32,12 @@ export async function measure(): Promise<Figure[]> {
     {
       name: 'processor',
       atMost: 0.78,
-      ...overBare(costs, 'ours', 'processor time of the client for them'),
+      ...overBare(costs, 'ours', 'client CPU time per cycle'),
     },
-    { name: 'least', ...overBare(times, 'least', 'only the requests of a safe lock, on a socket') },
-    { name: 'leastProcessor', ...overBare(costs, 'least', 'processor time for those') },
+    {
+      name: 'least',
+      ...overBare(times, 'least', 'baseline: only the requests of a safe lock, on a raw socket'),
+    },
+    { name: 'leastProcessor', ...overBare(costs, 'least', 'CPU time of that baseline') },
   ];
 }

@@ -115,7 +115,7 @@ async function firstPictures(browser: Browser, address: string): Promise<Figure[
     times.push(performance.now() - start);
     await context.close();
   }
-  const meaning = `from the address to the rows of ${String(fewLocks)} locks; the slowest took ${quantile(times, 1).toFixed(0)} ms`;
+  const meaning = `time from navigation to the first rows, with ${String(fewLocks)} locks; the slowest took ${quantile(times, 1).toFixed(0)} ms`;
   return [{ name: 'firstPictureMs', value: median(times), atMost: 1_000, meaning }];
 }
 
@@ -150,8 +150,12 @@ async function motion(
   }
   const changed = await takeFrames(page);
   return [
-    frames('scroll', scrolled, `while ${String(manyLocks)} locks scroll`),
-    frames('changes', changed, `while ${String(changesPerSecond)} locks a second change hands`),
+    frames('scroll', scrolled, `while scrolling ${String(manyLocks)} locks`),
+    frames(
+      'changes',
+      changed,
+      `while ${String(changesPerSecond)} locks per second change their holder`,
+    ),
     {
       name: 'jump',
       value: jump,
@@ -167,6 +171,6 @@ async function takeFrames(page: Page): Promise<number[]> {
 
 function frames(name: string, times: readonly number[], when: string): Figure {
   const all = `median ${median(times).toFixed(0)}, longest ${quantile(times, 1).toFixed(0)}`;
-  const meaning = `p99 of the time between two pictures ${when} (${all})`;
+  const meaning = `p99 frame time ${when} (${all})`;
   return { name: `${name}FrameMs`, value: quantile(times, 0.99), atMost: 50, meaning };
 }

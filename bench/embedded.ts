@@ -25,17 +25,17 @@ export async function measure(): Promise<Figure[]> {
       name: 'firstStartMs',
       value: median(first),
       atMost: 50,
-      meaning: `ApiServer.start to the first answer, the first of a process; median of ${String(processes)} processes`,
+      meaning: `time from the first ApiServer.start of a process to its first response; median of ${String(processes)} processes`,
     },
     {
       name: 'laterStartMs',
       value: median(later),
-      meaning: `the same, each of the ${String(starts - 1)} that follow`,
+      meaning: `the same for the next ${String(starts - 1)} starts`,
     },
     {
       name: 'importMs',
       value: median(all.map(({ importMs }) => importMs)),
-      meaning: "import 'leasehold/testing', once before",
+      meaning: "time to import 'leasehold/testing'",
     },
   ];
 }

@@ -125,7 +125,7 @@ class Fleet {
     await this.tell('hold');
     const value = (performance.now() - start) / 1_000;
     await sleep(settleSeconds * 1_000);
-    return { name: `${name}Start`, value, meaning: 'seconds until all have a lock' };
+    return { name: `${name}Start`, value, meaning: 'seconds until every client holds a lock' };
   }
 
   async lost(name: string): Promise<Figure> {
@@ -147,7 +147,7 @@ class Fleet {
         name: `${name}Requests`,
         value: rate('requests'),
         atMost: most,
-        meaning: `a second, of ${String(clients)} clients ${which}`,
+        meaning: `requests per second from ${String(clients)} clients ${which}`,
       },
       { name: `${name}Watches`, value: after.watches, meaning: 'open watches of Leases' },
       {

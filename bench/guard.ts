@@ -52,7 +52,7 @@ export async function measure(): Promise<Figure[]> {
       figures.push({
         name: `settling-${String(crowd)}`,
         value: median(await settlings(places[0])),
-        meaning: 'ms for a waiter to take a dead holder out, there',
+        meaning: 'ms for a waiter to remove a dead holder in that namespace',
       });
     }
     await guarded.cluster.deleteNamespace(open);

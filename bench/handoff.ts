@@ -54,7 +54,14 @@ export async function measure(): Promise<Figure[]> {
     return { value: own / bare, meaning };
   };
   return [
-    { name: 'ratio', atMost: 1.1, ...overBare('ours', 'release to acquire over PUT to event') },
-    { name: 'least', ...overBare('least', 'only the write and the watches of a handover') },
+    {
+      name: 'ratio',
+      atMost: 1.1,
+      ...overBare('ours', 'time from release to acquire, over time from PUT to watch event'),
+    },
+    {
+      name: 'least',
+      ...overBare('least', 'baseline: only the write and the watches of a handover'),
+    },
   ];
 }

@@ -37,7 +37,7 @@ export async function measure(): Promise<Figure[]> {
       name: 'mostMiB',
       value: median(all.map((one) => one.mebibytes)),
       atMost: 150,
-      meaning: 'the most resident memory that it had',
+      meaning: 'peak resident memory',
     },
   ];
 }

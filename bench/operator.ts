@@ -89,19 +89,19 @@ export async function measure(): Promise<Figure[]> {
       {
         name: 'mostMiB',
         value: memoryOf(pid, 'VmHWM'),
-        meaning: 'the most that it ever had, the mass failure included',
+        meaning: 'peak resident memory, including the mass failure',
       },
       {
         name: 'idlePercent',
         value: idleCpu * 100,
         atMost: 5,
-        meaning: 'of one core, while no lock moves',
+        meaning: 'percent of one core while no lock changes',
       },
       {
         name: 'idleRequestsPerSecond',
         value: idleRequests,
         atMost: 1,
-        meaning: 'meanwhile; 0.5 are the heartbeat of its own election',
+        meaning: 'requests per second while idle; 0.5 of them renew its leader Lease',
       },
       {
         name: 'syncedSeconds',
@@ -113,20 +113,20 @@ export async function measure(): Promise<Figure[]> {
         name: 'reclaimMs',
         value: median(single),
         atMost: 100,
-        meaning: `from the end of a container to all of its Pod's ${ofPod} being settled, the server's part and that of a busy machine included; at most ${Math.max(...single).toFixed(0)}`,
+        meaning: `from the end of a container to all of its Pod's ${ofPod} being settled, including API server time; at most ${Math.max(...single).toFixed(0)}`,
       },
       {
         name: 'reclaimCpuMs',
         value: singleCpu,
         atMost: 100,
-        meaning: "the operator's own processor time for that, with its Events",
+        meaning: "the operator's CPU time for one reclaim, including its Events",
       },
       {
         name: 'massSeconds',
         value: mass / 1_000,
         // After this time, waiters would have revoked the sessions without an operator.
         atMost: 15,
-        meaning: `the same of ${String(massPods)} Pods at once: ${String(massPods * sessionsOfPod)} sessions, 100 a second`,
+        meaning: `reclaim time for ${String(massPods)} Pods at once: ${String(massPods * sessionsOfPod)} sessions, 100 a second`,
       },
     ];
   } finally {
@@ -180,7 +180,7 @@ async function portOf(output: NodeJS.ReadableStream): Promise<string> {
 async function until(isSo: () => Promise<boolean>): Promise<void> {
   const deadline = monotonic() + longestMilliseconds;
   while (!(await isSo())) {
-    if (monotonic() > deadline) throw new Error('waited in vain for the operator');
+    if (monotonic() > deadline) throw new Error('timed out waiting for the operator');
     await sleep(10);
   }
 }

@@ -53,7 +53,7 @@ export async function supervisedDeaths(
       name: `${name}P99Ratio`,
       value: quantile(ours, 0.99) / quantile(peers, 0.99),
       atMost: 10,
-      meaning: 'the same of their slowest hundredth',
+      meaning: 'the same ratio at p99',
     },
   ];
   return [
@@ -135,19 +135,23 @@ function figuresOf(name: string, who: string, deaths: readonly Reclaim[]): Figur
   const kubelet = deaths.map(({ killedAt, reportedAt }) => reportedAt - killedAt);
   const rest = deaths.map(({ reportedAt, grantedAt }) => grantedAt - reportedAt);
   const again = deaths.filter(({ isSamePod }) => isSamePod).length;
-  const whose = again > 0 ? `, ${String(again)} of them in the container that began again` : '';
+  const whose = again > 0 ? `, ${String(again)} of them in the restarted container` : '';
   return [
     {
       name: `${name}Ms`,
       value: median(all),
-      meaning: `${who}, its container killed, by the operator, ${spread(all)}${whose}`,
+      meaning: `${who}, killed container reclaimed by the operator, ${spread(all)}${whose}`,
     },
     {
       name: `${name}ReportMs`,
       value: median(kubelet),
-      meaning: `of it until the kubelet's report had come, ${spread(kubelet)}`,
+      meaning: `time from the kill to the kubelet's report, ${spread(kubelet)}`,
     },
-    { name: `${name}RestMs`, value: median(rest), meaning: `of it the rest, ${spread(rest)}` },
+    {
+      name: `${name}RestMs`,
+      value: median(rest),
+      meaning: `time from the report to the next holder, ${spread(rest)}`,
+    },
   ];
 }
 

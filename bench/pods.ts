@@ -131,7 +131,7 @@ async function rollingUpdates(count: number): Promise<Figure[]> {
   if (count === 0) return [];
   return [
     ...figuresOf('operated', 'with the operator', operated),
-    ...figuresOf('alone', 'without it', alone),
+    ...figuresOf('alone', 'without the operator', alone),
   ];
 }
 
@@ -144,27 +144,27 @@ function figuresOf(name: string, how: string, updates: readonly Update[]): Figur
       name: `${name}LeaderlessMs`,
       value: median(updates.map(({ leaderless }) => leaderless)),
       atMost: 50,
-      meaning: `without a leader in a rolling update of 3 replicas, ${how}: ${each(({ leaderless }) => leaderless)}`,
+      meaning: `time without a leader in a rolling update of 3 replicas, ${how}: ${each(({ leaderless }) => leaderless)}`,
     },
     {
       name: `${name}LeaderChanges`,
       value: sum(changes) / updates.length,
-      meaning: `how often another one led in it: ${changes.join(', ')}`,
+      meaning: `leader changes per update: ${changes.join(', ')}`,
     },
     {
       name: `${name}ReleaseMs`,
       value: median(updates.flatMap(({ releases }) => releases)),
-      meaning: 'of one change, until the Lease was free',
+      meaning: 'time from the end of a term until the Lease was free',
     },
     {
       name: `${name}SuccessionMs`,
       value: median(updates.flatMap(({ successions }) => successions)),
-      meaning: 'the rest, until the next one led',
+      meaning: 'time from the release until the next term began',
     },
     {
       name: `${name}WriteMs`,
       value: median(updates.map(({ write }) => write)),
-      meaning: `a bare write meanwhile: ${each(({ write }) => write)}`,
+      meaning: `latency of a bare write during the update: ${each(({ write }) => write)}`,
     },
   ];
 }

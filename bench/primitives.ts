@@ -6,33 +6,39 @@ import { gather } from './teams.ts';
 
 const contests: Contests = {
   // The baseline without any library: the time of the server itself.
-  bare: ['a record made and deleted', cycle('bare'), 'curator', 'redis', 'postgres'],
-  mutex: ['taken and released', cycle('mutex'), 'curator', 'redis', 'postgres'],
-  mutexNext: ['release to the next', handover('mutex'), 'curator', 'redis', 'postgres'],
-  readLock: ['taken and released', cycle('reading'), 'curator', 'postgres'],
-  writeLock: ['taken and released', cycle('writing'), 'curator', 'postgres'],
+  bare: ['create and delete a record', cycle('bare'), 'curator', 'redis', 'postgres'],
+  mutex: ['acquire and release', cycle('mutex'), 'curator', 'redis', 'postgres'],
+  mutexNext: ['handover to the next process', handover('mutex'), 'curator', 'redis', 'postgres'],
+  readLock: ['acquire and release', cycle('reading'), 'curator', 'postgres'],
+  writeLock: ['acquire and release', cycle('writing'), 'curator', 'postgres'],
   readersNext: [
-    'release of a writer to 2 readers',
+    'handover from a writer to 2 readers',
     handover('writing', { wanted: 'reading', waiters: 2 }),
     'curator',
     'postgres',
   ],
-  semaphore: ['taken and released', cycle('semaphore'), 'curator', 'redis'],
+  semaphore: ['acquire and release', cycle('semaphore'), 'curator', 'redis'],
   semaphoreNext: [
-    'release of 1 of 2 permits to the next',
+    'handover of 1 of 2 permits',
     handover('semaphore', { holders: 2 }),
     'curator',
     'redis',
   ],
-  leaderNext: ['resignation to the next', handover('leadership'), 'curator'],
+  leaderNext: ['resignation until the next leader starts', handover('leadership'), 'curator'],
   latch: [
-    'opened until 2 go on',
+    'count down until 2 waiters continue',
     handover('shutting', { wanted: 'passing', waiters: 2 }),
     'curator',
   ],
-  barrier: ['last arrival until all 3 go on', meeting, 'curator'],
-  add: ['an add to a counter', cycle('counter'), 'curator', 'redis', 'postgres'],
-  addOfThree: ['the same, of 3 at once', adding(3), 'curator', 'redis', 'postgres'],
+  barrier: ['last arrival until all 3 parties continue', meeting, 'curator'],
+  add: ['increment a counter', cycle('counter'), 'curator', 'redis', 'postgres'],
+  addOfThree: [
+    'increment a counter from 3 processes at once',
+    adding(3),
+    'curator',
+    'redis',
+    'postgres',
+  ],
 };
 
 /**

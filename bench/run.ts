@@ -7,34 +7,40 @@ import { print, type Figure } from './report.ts';
 type Load = () => Promise<{ measure: () => Promise<Figure[]> }>;
 
 const benches: Record<string, readonly [about: string, load: Load]> = {
-  cycle: ['an uncontended lock, beside a bare CREATE and DELETE', () => import('./cycle.ts')],
-  handoff: ['from one process to the next, beside a bare PUT', () => import('./handoff.ts')],
+  cycle: [
+    'an uncontended lock, compared with a bare CREATE and DELETE',
+    () => import('./cycle.ts'),
+  ],
+  handoff: [
+    'a handover between two processes, compared with a bare PUT',
+    () => import('./handoff.ts'),
+  ],
   contended: [
-    'one lock that up to 32 processes want without pause',
+    'one lock that up to 32 processes request continuously',
     () => import('./contended.ts'),
   ],
   primitives: [
-    'each primitive beside Apache Curator, Redis and PostgreSQL (needs them, a JDK and Maven)',
+    'each primitive compared with Apache Curator, Redis and PostgreSQL (needs them, a JDK and Maven)',
     () => import('./primitives.ts'),
   ],
   server: [
-    'the lock server beside Redis, PostgreSQL, Curator and etcd (needs them, a JDK and Maven); then names of parts, or all',
+    'the lock server compared with Redis, PostgreSQL, Curator and etcd (needs them, a JDK and Maven); further arguments select scenarios',
     () => import('./lock-server/measure.ts'),
   ],
   recovery: [
-    'a holder that is killed, beside PostgreSQL, client-go and redlock (needs PostgreSQL and Redis)',
+    'recovery after a holder is killed, compared with PostgreSQL, client-go and redlock (needs PostgreSQL and Redis)',
     () => import('./recovery.ts'),
   ],
   pods: [
-    'the same of real Pods on a real node, and a rolling update (needs Linux and root)',
+    'recovery with real Pods on a real node, and a rolling update (needs Linux and root)',
     () => import('./pods.ts'),
   ],
   sidecar: [
-    'the clients beside plain HTTP requests, and the memory of the sidecar (needs Python, a JDK and Maven)',
+    'the clients compared with plain HTTP requests, and the memory of the sidecar (needs Python, a JDK and Maven)',
     () => import('./sidecar/measure.ts'),
   ],
-  guard: ['what the guard costs a write', () => import('./guard.ts')],
-  start: ['what the built package costs a process', () => import('./start.ts')],
+  guard: ['the latency that the guard adds to a write', () => import('./guard.ts')],
+  start: ['load time, memory and connections of the built package', () => import('./start.ts')],
   dashboard: [
     'the page of `leasehold dashboard` with 10,000 locks (needs Chromium)',
     () => import('./dashboard.ts'),
@@ -42,9 +48,9 @@ const benches: Record<string, readonly [about: string, load: Load]> = {
   operator: ['`leasehold operator` with 10,000 locks', () => import('./operator.ts')],
   ls: ['`leasehold ls` of 10,000 Leases', () => import('./ls.ts')],
   embedded: ['how fast the embedded API server starts', () => import('./embedded.ts')],
-  sizing: ['what sessions and locks take in etcd', () => import('./sizing.ts')],
+  sizing: ['the storage that sessions and locks use in etcd', () => import('./sizing.ts')],
   fleet: [
-    'what thousands of clients cost API servers and their etcd, in 35 minutes',
+    'the load of thousands of clients on API servers and etcd (takes 35 minutes)',
     () => import('./fleet.ts'),
   ],
 };

@@ -43,7 +43,7 @@ async function renewal(cluster: Cluster, namespace: string, path: string): Promi
   }
   const cost = await storage(cluster, renewals, async (at) => {
     const lease = leases[at % sessions];
-    if (!lease) throw new Error('there is one');
+    if (!lease) throw new Error('the session Lease is missing');
     const spec = { ...lease.spec, renewTime: microTime(Date.now()) };
     const body = { ...lease, spec };
     leases[at % sessions] = await put(cluster, path, body);
@@ -58,7 +58,7 @@ async function renewal(cluster: Cluster, namespace: string, path: string): Promi
     {
       name: 'renewalFileBytes',
       value: cost.file,
-      meaning: "what etcd's file holds of it, until it is compacted",
+      meaning: "growth of etcd's file per renewal, until compaction",
     },
   ];
 }
@@ -98,7 +98,7 @@ async function lockRecord(cluster: Cluster, path: string, count: number): Promis
   return {
     name: `lock${String(count)}Bytes`,
     value: cost.put,
-    meaning: `key and value of a lock for which ${String(count)} wait; ${cost.file.toFixed(0)} of etcd's file`,
+    meaning: `key and value of a lock with ${String(count)} waiters; ${cost.file.toFixed(0)} bytes in etcd's file`,
   };
 }
 

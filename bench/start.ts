@@ -49,7 +49,7 @@ export async function measure(): Promise<Figure[]> {
     {
       name: 'firstHeldMiB',
       value: median(memories.map((one) => one.holding - one.idle)),
-      meaning: `resident: the first ${String(heldLocks)} locks over the idle client, with what the engine compiles and grows by for so many requests`,
+      meaning: `resident: the first ${String(heldLocks)} locks over the idle client, including compiled code and heap growth`,
     },
     {
       name: 'connections',

@@ -63,7 +63,7 @@ export class Succession implements AsyncDisposable {
     for (const name of this.#names) {
       await this.#world.client.expect('DELETE', `${path}/${name}?gracePeriodSeconds=1`);
     }
-    await eventually('their end', async () => {
+    await eventually('the deletion of the Pods', async () => {
       const { items } = await this.#world.client.expect<{ items: Pod[] }>('GET', path);
       const isThere = items.some(({ metadata }) => this.#names.includes(metadata.name));
       return isThere ? undefined : true;

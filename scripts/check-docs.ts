@@ -76,7 +76,7 @@ process.exitCode = wrong.length === 0 ? 0 : 1;
 
 function check(where: string, what: string, isThere: boolean): void {
   count += 1;
-  if (!isThere) wrong.push(`${where} names ${what}, which is not there`);
+  if (!isThere) wrong.push(`${where} refers to ${what}, which does not exist`);
 }
 
 /** The anchors that GitHub gives to the headings of a page. */

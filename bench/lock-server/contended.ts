@@ -36,13 +36,13 @@ export async function contended(site: Site): Promise<Figure[]> {
       name: `turns32/${peer}`,
       value: rate('leasehold') / rate(peer),
       atLeast: 1,
-      meaning: `turns a second of ${String(processes)} processes: ${told('leasehold')} over ${told(peer)}`,
+      meaning: `turns per second of ${String(processes)} processes: ${told('leasehold')} over ${told(peer)}`,
     })),
     {
       name: 'jain32',
       value: jain('leasehold'),
       atLeast: 0.99,
-      meaning: 'fairness among them: 1 if all have as many turns',
+      meaning: "Jain's fairness index: 1 if all processes get the same number of turns",
     },
   ];
 }

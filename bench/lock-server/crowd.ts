@@ -53,19 +53,35 @@ export async function crowd(site: Site): Promise<Figure[]> {
   const waiting = await own();
   const held = grown(before, holding);
   const waited = grown(holding, waiting);
-  const what = `bytes, of ${String(locks)}`;
+  const what = `bytes, with ${String(locks)} locks`;
   return [
-    { name: 'heldServerBytes', value: held.server, meaning: `servers, a held lock: ${what}` },
-    { name: 'heldRedisBytes', value: redisHeld.server, meaning: `Redis, the same` },
-    { name: 'heldClientBytes', value: held.clients, meaning: `client, a held lock: ${what}` },
-    { name: 'heldIoredisBytes', value: redisHeld.clients, meaning: `ioredis, the same` },
-    { name: 'waiterServerBytes', value: waited.server, meaning: `servers, a waiter: ${what}` },
-    { name: 'waiterClientBytes', value: waited.clients, meaning: `client, a waiter: ${what}` },
+    {
+      name: 'heldServerBytes',
+      value: held.server,
+      meaning: `server memory per held lock: ${what}`,
+    },
+    { name: 'heldRedisBytes', value: redisHeld.server, meaning: `Redis memory per held lock` },
+    {
+      name: 'heldClientBytes',
+      value: held.clients,
+      meaning: `client memory per held lock: ${what}`,
+    },
+    { name: 'heldIoredisBytes', value: redisHeld.clients, meaning: `ioredis memory per held lock` },
+    {
+      name: 'waiterServerBytes',
+      value: waited.server,
+      meaning: `server memory per waiter: ${what}`,
+    },
+    {
+      name: 'waiterClientBytes',
+      value: waited.clients,
+      meaning: `client memory per waiter: ${what}`,
+    },
     {
       name: 'apiRequests',
       value: requests,
       atMost: 30,
-      meaning: 'requests to the API server a second, of 3 servers and 100 clients',
+      meaning: 'API requests per second from 3 servers and 100 clients',
     },
   ];
 }

@@ -31,7 +31,7 @@ export async function death(site: Site): Promise<Figure[]> {
       name: 'death/postgres',
       value: median(ours) / median(theirs),
       atMost: 2,
-      meaning: `death of a holder under leasehold run to the next process: ${told.join(' over ')}`,
+      meaning: `time from the death of a holder under leasehold run to the next holder: ${told.join(' over ')}`,
     },
   ];
 }

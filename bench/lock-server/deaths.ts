@@ -48,7 +48,7 @@ export async function outage(site: Site): Promise<Figure[]> {
   };
   const all = 'all 3 servers and their supervisors';
   const figures = await measured('outage', all, { ...mortal, kill }, { lost: 0 });
-  const meaning = 'of that until the new servers listened';
+  const meaning = 'time from the kill until the new servers listened';
   return [...figures, { name: 'outageStartMs', value: median(starts), atMost: 3_000, meaning }];
 }
 
@@ -117,7 +117,7 @@ async function measured(
       name: `${name}WorstMs`,
       value: Math.max(...longest),
       atMost: limits.ms,
-      meaning: 'the worst of them',
+      meaning: 'the maximum of these waits',
     },
     {
       name: `${name}Lost`,

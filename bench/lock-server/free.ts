@@ -62,14 +62,14 @@ export async function free(site: Site): Promise<Figure[]> {
       name: `callers100/redis${suffix}`,
       value: median(own.rates) / median(other.rates),
       ...(atMost === undefined ? {} : { atLeast: 1.5 }),
-      meaning: `the same by 100 callers of a process, a second: ${median(own.rates).toFixed(0)} over ${median(other.rates).toFixed(0)}`,
+      meaning: `free locks per second with 100 callers in one process: ${median(own.rates).toFixed(0)} over ${median(other.rates).toFixed(0)}`,
     },
   ];
   return [
     ...figuresOf(of(ours), '', 'one server', 1),
     ...figuresOf(of(ofPair), '-2', 'two servers', 1.05),
-    ...figuresOf(of(plain), '-plain', 'only the messages, one server'),
-    ...figuresOf(of(plainPair), '-plain-2', 'only the messages, two servers'),
+    ...figuresOf(of(plain), '-plain', 'baseline with only the messages, one server'),
+    ...figuresOf(of(plainPair), '-plain-2', 'baseline with only the messages, two servers'),
   ];
 }
 

@@ -9,6 +9,6 @@ export async function handovers(site: Site): Promise<Figure[]> {
   await using ends = new AsyncDisposableStack();
   const servers = ends.use(await Servers.start(site, 'handover', 2));
   const teams = await gather(ends, 3, () => servers.worker('player.ts'), ...rivals);
-  const next = ['release to the next process', handover('mutex'), ...rivals] as const;
+  const next = ['handover to the next process', handover('mutex'), ...rivals] as const;
   return (await compare({ next }, teams)).map((figure) => ({ ...figure, atMost: 1 }));
 }

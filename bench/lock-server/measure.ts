@@ -31,7 +31,7 @@ export async function measure(): Promise<Figure[]> {
   const names = wanted.length > 0 ? wanted : Object.keys(parts);
   const chosen = names.map((name) => {
     const part = parts[name];
-    if (!part) throw new Error(`no part ${name}: ${Object.keys(parts).join(', ')}`);
+    if (!part) throw new Error(`unknown scenario ${name}: use ${Object.keys(parts).join(', ')}`);
     return { name, load: part[0], peers: part[1] };
   });
   checkPeers(...chosen.flatMap(({ peers }) => peers));

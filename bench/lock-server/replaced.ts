@@ -46,7 +46,7 @@ export async function replaced(site: Site): Promise<Figure[]> {
       name: 'updateLost',
       value: sum(told.map(({ lost }) => lost)),
       atMost: 0,
-      meaning: 'of 16 locks that were held meanwhile, lost',
+      meaning: 'held locks lost during the updates, of 16',
     },
   ];
 }

@@ -36,6 +36,6 @@ async function redlock(): Promise<void> {
 }
 
 const take = { postgres, redlock }[peer];
-if (!take) throw new Error('say of whom: postgres or redlock');
+if (!take) throw new Error('the first argument must be postgres or redlock');
 await take();
 tell('holds');

@@ -27,7 +27,9 @@ function dial(port: string): void {
 function ask(method: string, message: Buffer): Promise<Buffer> {
   turn += 1;
   const session = connected[turn % connected.length];
-  return session ? call(session, method, message) : Promise.reject(new Error('no member is there'));
+  return session
+    ? call(session, method, message)
+    : Promise.reject(new Error('no member is connected'));
 }
 
 const ports = (process.env.PEER_PORTS ?? '').split(',');

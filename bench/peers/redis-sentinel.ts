@@ -57,7 +57,7 @@ export class RedisSentinel implements Mortal, AsyncDisposable {
   /** Returns the port of the current master, as the Sentinels report it to clients. */
   async #master(): Promise<number> {
     const [sentinel] = this.#sentinels;
-    if (!sentinel) throw new Error('there are three');
+    if (!sentinel) throw new Error('there is no Sentinel');
     const words = ['get-master-addr-by-name', NAME];
     return Number((await ask<readonly string[]>(sentinel.port, 'sentinel', ...words))[1]);
   }
@@ -69,7 +69,7 @@ export class RedisSentinel implements Mortal, AsyncDisposable {
       return state.match(/state=online/g)?.length === 2;
     });
     for (const { port } of this.#sentinels) {
-      await eventually('a Sentinel that finds all well', async () => {
+      await eventually('a Sentinel that reports a healthy group', async () => {
         const master = await ask<readonly string[]>(port, 'sentinel', 'master', NAME);
         const replicas = await ask<(readonly string[])[]>(port, 'sentinel', 'replicas', NAME);
         const flags = [master, ...replicas].map((fields) => fields[fields.indexOf('flags') + 1]);

@@ -39,7 +39,7 @@ async function memory(site: Site): Promise<Figure[]> {
     {
       name: 'plainMiB',
       value: await plain.resident(),
-      meaning: 'that of a plain HTTP server of Node',
+      meaning: 'resident memory of a plain Node.js HTTP server',
     },
     figure('startMiB', started, 'after its start'),
     figure('heldMiB', holding, `with ${String(heldLocks)} held locks`),

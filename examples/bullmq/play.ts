@@ -22,7 +22,7 @@ export async function play(stage: Stage): Promise<void> {
   );
   await Promise.race(workers.map((worker) => worker.printed(/^skips/)));
   busy.signal('SIGTERM');
-  say(`${busy.name} is told to end (SIGTERM)`);
+  say(`${busy.name} receives SIGTERM`);
   await busy.finished;
   const others = workers.filter((worker) => worker !== busy);
   await Promise.race(others.map((worker) => worker.printed(/^has made the report$/)));

@@ -80,7 +80,7 @@ export class Cache {
         if (entry?.isFresh) return;
         const value = await make(held.signal);
         const isWritten = await this.#write(name, value, held.fence);
-        if (!isWritten) console.log(`${name}: a later one is there already`);
+        if (!isWritten) console.log(`${name}: a newer value is already cached`);
       } finally {
         await held.release();
       }

@@ -58,8 +58,10 @@ export async function play(stage: Stage): Promise<void> {
   say('pod-5 is frozen with a report that it has just made');
   await askAll('main.ts, stale', pods, redis);
   frozen.worker.signal('SIGCONT');
-  await frozen.worker.printed(/^report: a later one is there already$/);
-  say(`pod-5 goes on, and is refused: there is ${String(await redis.hget('report', 'value'))}`);
+  await frozen.worker.printed(/^report: a newer value is already cached$/);
+  say(
+    `pod-5 resumes, and its write is rejected: the cache has ${String(await redis.hget('report', 'value'))}`,
+  );
 }
 
 async function startPod(stage: Stage, name: string, options: WorkerOptions): Promise<Pod> {
@@ -70,7 +72,7 @@ async function startPod(stage: Stage, name: string, options: WorkerOptions): Pro
 
 async function ask({ url }: Pod): Promise<string> {
   const answer = await fetch(url);
-  if (!answer.ok) throw new Error(`answered with ${String(answer.status)}`);
+  if (!answer.ok) throw new Error(`the request failed with ${String(answer.status)}`);
   return (await answer.text()).trim();
 }
 
@@ -87,6 +89,6 @@ async function askAll(what: string, pods: readonly Pod[], untilFresh?: Redis): P
     await Promise.all(pods.map(ask));
     await pause(BETWEEN_REQUESTS_MS);
   }
-  const all = `${String(requests.length)} answers in ${took}`;
+  const all = `${String(requests.length)} responses in ${took}`;
   say(`${what.padEnd(26)}${all.padEnd(26)}reports made: ${String(makes() - before)}`);
 }

@@ -23,7 +23,7 @@ async function sell(buyer: string): Promise<boolean> {
   return leasehold.lock('coupons').run(async ({ fence }) => {
     const { rows } = await database.query<{ coupons_left: number }>(LOOK, [fence]);
     const [sale] = rows;
-    if (!sale) throw new TooLateError('a later holder of the lock has been here');
+    if (!sale) throw new TooLateError('the lock has a later holder');
     const { rowCount: has } = await database.query(HAS_ONE, [buyer]);
     if (has === 1) return true;
     if (sale.coupons_left === 0) return false;
@@ -32,7 +32,7 @@ async function sell(buyer: string): Promise<boolean> {
     const { rowCount } = await database.query(SELL, [fence, left, buyer, leasehold.identity]);
     if (rowCount === 1) return true;
     await refund(buyer);
-    throw new TooLateError('a later holder of the lock sells now');
+    throw new TooLateError('the lock was lost during the sale');
   });
 }
 

@@ -39,7 +39,7 @@ async function round(
     'select count(*)::int as sold from coupons.sold',
   );
   const sold = rows[0]?.sold ?? 0;
-  const verdict = sold > COUPONS ? `OVERSOLD by ${String(sold - COUPONS)}` : 'as many as there are';
+  const verdict = sold > COUPONS ? `OVERSOLD by ${String(sold - COUPONS)}` : 'not oversold';
   const refunds = first.count(/^refunds /);
   const refused = refunds > 0 ? `; ${plural(refunds, 'late write')} refused, and refunded` : '';
   const what = `${program}${fault ? ', shop-1 frozen in mid-sale' : ''}`;

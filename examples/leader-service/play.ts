@@ -18,7 +18,7 @@ interface Pod {
 export async function play(stage: Stage): Promise<void> {
   if (!stage.server) {
     throw new Error(
-      'this one is about Pods: on a cluster, kubectl apply -k examples/leader-service',
+      'this example needs Pods: on a cluster, run kubectl apply -k examples/leader-service',
     );
   }
   const pods = new Pods(stage.server);
@@ -39,10 +39,10 @@ export async function play(stage: Stage): Promise<void> {
   for (let number = 1; number <= 3; number += 1) say(`  ticket ${await ticketOf(service)}`);
 
   first.worker.signal('SIGTERM');
-  say(`${first.name} is told to end (SIGTERM)`);
+  say(`${first.name} receives SIGTERM`);
   await first.worker.printed(/^leads no more$/);
   const answer = await fetch(first.url);
-  say(`${first.name} answers with ${String(answer.status)}, ${(await answer.text()).trim()}`);
+  say(`${first.name} responds with ${String(answer.status)}, ${(await answer.text()).trim()}`);
   while ((await service()) === first) await pause(TRY_AGAIN_MS);
   say(`the Service reaches ${(await service()).name}`);
   for (let number = 1; number <= 3; number += 1) say(`  ticket ${await ticketOf(service)}`);

@@ -33,7 +33,7 @@ export class Pods {
     const text = body === undefined ? '' : JSON.stringify(body);
     const answer = handler.handle({ method, url, headers, body: text });
     if (answer.status >= 400 || !('body' in answer)) {
-      throw new Error(`${method} ${url} was answered with ${String(answer.status)}`);
+      throw new Error(`${method} ${url} failed with ${String(answer.status)}`);
     }
     return JSON.parse(answer.body);
   }

@@ -40,7 +40,7 @@ async function step(client: PoolClient, fence: bigint): Promise<boolean> {
     [fence],
   );
   const [at] = rows;
-  if (!at) throw new Error('a later holder of the lock migrates');
+  if (!at) throw new Error('the lock has a later holder');
   const migration = MIGRATIONS[at.version];
   if (migration) {
     console.log(`version ${String(at.version)}: ${migration.name}`);

@@ -32,5 +32,5 @@ export async function play(stage: Stage): Promise<void> {
 
   const late = await replica('replica-5');
   await late.printed(/^serves$/);
-  if (late.count(/^waits/) === 0) say('replica-5 has asked nobody for a lock');
+  if (late.count(/^waits/) === 0) say('replica-5 did not need the lock');
 }

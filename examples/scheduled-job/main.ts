@@ -31,7 +31,7 @@ await job.run(async ({ tick, signal }) => {
     console.log(`adds up the day until ${day}`);
     const totals = await addUp(database, dayEnd);
     const isStored = await store(database, { dayEnd, ...totals, author: leasehold.identity });
-    console.log(isStored ? `has written its report` : `has come too late: there is a report`);
+    console.log(isStored ? `has written its report` : `is too late: the report already exists`);
   }
 });
 await database.end();

@@ -24,7 +24,7 @@ export async function play(stage: Stage): Promise<void> {
       onLine: (line) => say(`${name}  ${line.replace(/\d+-\d+-\d+T([\d:]+)\.000Z/, '$1')}`),
     });
 
-  say(`a day lasts ${String(DAY_SECONDS)} s here, and every second a pod looks what is to be done`);
+  say(`a day lasts ${String(DAY_SECONDS)} s here, and the job runs every second`);
   const killed = await pod('pod-1', 'SIGKILL');
   await killed.finished;
   say('pod-1  IS KILLED in the middle');
@@ -33,9 +33,9 @@ export async function play(stage: Stage): Promise<void> {
   say('pod-2  IS FROZEN in the middle');
   const others = await Promise.all(['pod-3', 'pod-4'].map((name) => pod(name)));
   await Promise.race(others.map((worker) => worker.printed(/^has written/)));
-  say('pod-2  goes on');
+  say('pod-2  resumes');
   frozen.signal('SIGCONT');
-  await frozen.printed(/^has come too late/);
+  await frozen.printed(/^is too late/);
   await untilReports(database, REPORTS);
   await tell(database);
 }

@@ -42,7 +42,7 @@ export async function daysWithoutReport(database: Pool, now: Date): Promise<read
 export async function addUp(database: Pool, dayEnd: Date): Promise<Totals> {
   const { rows } = await database.query<Totals>(ADD_UP, [dayEnd, DAY]);
   const [totals] = rows;
-  if (!totals) throw new Error('a sum without a row');
+  if (!totals) throw new Error('the query returned no row');
   return totals;
 }
 

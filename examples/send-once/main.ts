@@ -34,7 +34,7 @@ async function sendInvoice(id: number): Promise<void> {
     headers: { 'idempotency-key': `invoice-${String(id)}`, 'content-type': 'application/json' },
     body: JSON.stringify({ subject: `Invoice ${String(id)}` }),
   });
-  if (!response.ok) throw new Error(`the mail service answers ${String(response.status)}`);
+  if (!response.ok) throw new Error(`the mail service responded with ${String(response.status)}`);
 }
 
 try {

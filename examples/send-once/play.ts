@@ -25,7 +25,7 @@ export async function play(stage: Stage): Promise<void> {
   say('pod-1  IS FROZEN in the middle');
   const next = await pod('pod-2');
   await next.finished;
-  say('pod-1  goes on');
+  say('pod-1  resumes');
   frozen.signal('SIGCONT');
   await frozen.finished;
   const { rows } = await database.client.query('select from invoice where sent_at is not null');

@@ -36,7 +36,7 @@ export async function play(stage: Stage): Promise<void> {
   say(`${await senderOf(client, late)} sends order ${late}`);
   frozen.signal('SIGCONT');
   await frozen.printed(/^too late/);
-  say('consumer-3 goes on, and is refused');
+  say('consumer-3 resumes, and its write is rejected');
 
   const killed = await consumer('consumer-4', 'SIGKILL');
   const [, lost = ''] = await selling(client, killed.printed(IN_HAND));
@@ -45,7 +45,7 @@ export async function play(stage: Stage): Promise<void> {
 
   first.signal('SIGTERM');
   await selling(client, first.finished);
-  say('consumer-1 is told to end, and hands its shards over');
+  say('consumer-1 receives SIGTERM, and hands its shards over');
   await tell(client);
 }
 
@@ -92,7 +92,5 @@ async function tell(client: Client): Promise<void> {
     await tell(client);
     return;
   }
-  say(
-    `${String(orders)} orders, ${String(parcels)} parcels, ${String(early)} before an earlier one`,
-  );
+  say(`${String(orders)} orders, ${String(parcels)} parcels, ${String(early)} out of order`);
 }

@@ -15,7 +15,7 @@ export async function play(stage: Stage): Promise<void> {
   const second = await startPod(stage, 'reports-2');
   await second.program.printed(/^starts$/);
 
-  say(`${first.name} is told to end (SIGTERM): the program first, then the sidecar`);
+  say(`${first.name} receives SIGTERM: the program first, then the sidecar`);
   first.program.signal('SIGTERM');
   await first.program.finished;
   first.sidecar.signal('SIGTERM');

@@ -59,7 +59,7 @@ export class Bank {
   async enter(account: string, fence: bigint | undefined): Promise<number> {
     const { rows } = await this.#database.query<{ balance: number }>(ENTER, [account, fence]);
     const [entered] = rows;
-    if (!entered) throw new TooLateError(`a later holder of ${account} has been here`);
+    if (!entered) throw new TooLateError(`a later holder has locked ${account}`);
     return entered.balance;
   }
 
@@ -95,6 +95,6 @@ export class Bank {
     const { account, fence, amount, transfer } = entry;
     const values = [account, fence, amount, transfer, ...others];
     const { rowCount } = await this.#database.query(statement, values);
-    if (rowCount === 0) throw new TooLateError(`a later holder of ${account} has been here`);
+    if (rowCount === 0) throw new TooLateError(`a later holder has locked ${account}`);
   }
 }

@@ -27,7 +27,7 @@ async function perform({ id, source, target, amount }: Transfer): Promise<void> 
       await payer.debit(debit, 'debited');
       console.log(`${id}: has debited ${source}`);
     } else if (state === 'debited') {
-      console.log(`${id}: goes on with what another has begun`);
+      console.log(`${id}: continues a transfer that another teller started`);
     } else {
       return;
     }

@@ -59,7 +59,7 @@ async function round(
   if (signal === 'SIGSTOP') first.signal('SIGCONT');
   await first.finished;
 
-  const isCompleted = others.some((teller) => teller.count(/another has begun/) > 0);
+  const isCompleted = others.some((teller) => teller.count(/another teller started/) > 0);
   const facts = [
     await audit(clients),
     ...(isCompleted ? ['completed by another'] : []),

@@ -12,7 +12,7 @@ const usage = `Usage: npm run cluster -- [--node] [--port <port>] [--build-only]
 
 Starts a Kubernetes API server for development and runs until Ctrl-C.
 
-  --node         a node, too, that runs Pods: Linux and root only
+  --node         also start a node that runs Pods (needs Linux and root)
   --port <port>  listen here instead of on a free port
   --build-only   only make sure that the binaries exist
 `;

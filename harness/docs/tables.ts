@@ -20,7 +20,7 @@ export function rows(page: string, heading: string): string[][] {
 export function fieldsFrom(page: string, text: string): string[] {
   const whole = readPage(page);
   const start = whole.indexOf(text);
-  if (start < 0) throw new Error(`${page} does not say ${text}`);
+  if (start < 0) throw new Error(`${page} does not contain ${text}`);
   const [table = ''] = /^\|(?:.*\n\|)*.*/m.exec(whole.slice(start)) ?? [];
   return table
     .split('\n')

@@ -31,7 +31,7 @@ export function find(manifests: readonly Manifest[], kind: string, name: string)
   const [found, ...others] = manifests.filter(
     (manifest) => manifest.kind === kind && manifest.metadata.name === name,
   );
-  if (!found || others.length > 0) throw new Error(`not one ${kind} ${name}`);
+  if (!found || others.length > 0) throw new Error(`expected exactly one ${kind} ${name}`);
   return found;
 }
 

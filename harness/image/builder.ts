@@ -41,7 +41,7 @@ export async function findDaemonlessBuilder(): Promise<Builder> {
     return builder('podman', isolation, ['podman', 'save', '--output']);
   }
   throw new ClusterUnavailableError(
-    'nothing here builds images: apt-get install --no-install-recommends buildah (or docker, podman)',
+    'no image builder is installed: apt-get install --no-install-recommends buildah (or docker, podman)',
   );
 }
 

@@ -9,7 +9,7 @@ const usage = `Usage: npm run image -- [--tag <name>] [--save <file>]
 Builds the image of leasehold with docker, buildah or podman.
 
   --tag <name>   default: leasehold.test/leasehold:dev
-  --save <file>  write it there, too, as docker save does
+  --save <file>  also write the image to this file, like docker save
 `;
 
 async function main(): Promise<void> {
@@ -32,7 +32,7 @@ async function main(): Promise<void> {
   await rm(save, { force: true });
   await builder.save(tag, save);
   const megabytes = ((await stat(save)).size / 1e6).toFixed(0);
-  process.stdout.write(`${save} has it: ${megabytes} MB\n`);
+  process.stdout.write(`saved to ${save}: ${megabytes} MB\n`);
 }
 
 await runMain(main);

@@ -62,7 +62,7 @@ async function debian(): Promise<string> {
 function npmDirectory(): string {
   const program = process.env.npm_execpath;
   if (program === undefined || !program.endsWith('npm-cli.js')) {
-    throw new ClusterUnavailableError('an image is built by npm run, which tells where npm is');
+    throw new ClusterUnavailableError('cannot find npm: start the image build with npm run');
   }
   return dirname(dirname(program));
 }

@@ -84,7 +84,7 @@ state = ${quoted('containerd-state')}
   [plugins.'io.containerd.cri.v1.images'.pinned_images]
     sandbox = '${PAUSE_IMAGE}'
 [plugins.'io.containerd.cri.v1.runtime']
-  # What a machine within a machine may lack: CAP_SYS_RESOURCE, AppArmor, huge pages.
+  # A nested environment may lack these: CAP_SYS_RESOURCE, AppArmor, huge pages.
   restrict_oom_score_adj = true
   disable_apparmor = true
   tolerate_missing_hugetlb_controller = true

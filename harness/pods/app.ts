@@ -233,6 +233,6 @@ async function orders(): Promise<void> {
 }
 
 const work = { lead, hold, turns, serve, load, share, orders }[process.argv[2] ?? ''];
-if (!work) throw new Error('say what to do: lead, hold, turns, serve, load, share or orders');
+if (!work) throw new Error('the argument must be lead, hold, turns, serve, load, share or orders');
 await work();
 // The HTTP server keeps the process alive after the work ends, because the kubelet would restart the container.

@@ -48,7 +48,7 @@ export async function leadingOperator(world: World): Promise<string> {
     return holder === '' ? undefined : holder;
   });
   const leader = (await world.podsOf(component)).find((name) => identity.startsWith(name));
-  if (leader === undefined) throw new Error(`no Pod is ${identity}`);
+  if (leader === undefined) throw new Error(`no Pod matches the leader identity ${identity}`);
   return leader;
 }
 

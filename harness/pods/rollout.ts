@@ -16,7 +16,7 @@ export async function rollOut(world: World, deployment: string, size = 3): Promi
   const path = `${world.path('/apis/apps/v1', 'deployments')}/${deployment}`;
   const annotations = { version: '2' };
   await world.client.expect('PATCH', path, { spec: { template: { metadata: { annotations } } } });
-  await eventually('an end of the update', async () => {
+  await eventually('the end of the rollout', async () => {
     const { metadata, status } = await world.client.expect<Deployment>('GET', path);
     const { observedGeneration, replicas, updatedReplicas, availableReplicas } = status;
     const isDone = [replicas, updatedReplicas, availableReplicas].every((count) => count === size);

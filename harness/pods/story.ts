@@ -127,7 +127,8 @@ export class Story {
     const timeout = AbortSignal.timeout(longestWaitMilliseconds);
     while (!isTrue()) {
       if (this.#failure !== undefined) throw this.#failure as Error;
-      if (timeout.aborted) throw new Error(`nobody has told ${what}:\n${this.text()}`);
+      if (timeout.aborted)
+        throw new Error(`timed out waiting for ${what} in the Pod logs:\n${this.text()}`);
       await this.#change(timeout);
     }
   }

@@ -78,7 +78,7 @@ export function withValues(readme: string, table: string, values: string, chart 
   const beginning = `<!-- ${table}: written by npm run chart -->`;
   const begin = readme.indexOf(beginning);
   const end = readme.indexOf(`<!-- end of ${table} -->`);
-  if (begin === -1 || end === -1) throw new Error(`the README has no place for ${table}`);
+  if (begin === -1 || end === -1) throw new Error(`the README has no markers for ${table}`);
   const known = new Map(explainedCells(chart));
   const rows: { readonly keys: string[]; readonly cells: string }[] = [];
   const shared: string[] = [];

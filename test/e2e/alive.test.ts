@@ -32,7 +32,7 @@ test('a force-deleted Pod whose container still runs keeps its lock until the TT
   const deletedAt = Date.now();
   await world().deletePodByForce(holder.pod);
   await eventually(
-    'an API server that has forgotten the Pod',
+    'the deletion of the Pod object',
     async () => (await world().client.request('GET', path)).status === 404,
   );
   await eventually('a next holder', async () =>
@@ -69,7 +69,7 @@ interface PodName {
  */
 async function told({ name, uid }: PodName, event: string): Promise<[Line, ...Line[]]> {
   const directory = `${world().namespace}_${name}_${uid}`;
-  return eventually(`a word of ${name}: ${event}`, async () => {
+  return eventually(`the event ${event} from ${name}`, async () => {
     const text = await readFile(join(node?.podLogs ?? '', directory, 'main/0.log'), 'utf8');
     // Each line starts with a timestamp, the stream name and a flag for partial lines.
     const lines = text.split('\n').map((line) => line.split(' ').slice(3).join(' '));

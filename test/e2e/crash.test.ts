@@ -19,7 +19,7 @@ describe("when the lock holder's process is killed inside its container", () => 
 
     expect(next.pod).toBe(waiter);
     expectNoTtl(world());
-    const [said] = await world().story.until('what was passed on', ({ text }) =>
+    const [said] = await world().story.until('the report of the supervisor', ({ text }) =>
       text.includes('died without closing its client'),
     );
     expect(said.pod).toBe(holder.pod);

@@ -117,7 +117,7 @@ test('after helm install, the lock of a crashed Pod is handed over, and helm uni
     (role) => `clusterroles ${release}-leasehold-${role}`,
   );
   const expected = [...kept, `rolebindings ${release}-leasehold-application`].sort();
-  await eventually('what applications need, and no more, of the release', async () => {
+  await eventually('only the RBAC objects for applications to remain', async () => {
     const left = (await installed()).sort();
     return left.join() === expected.join();
   });

@@ -19,7 +19,7 @@ async function replace(deployment: string): Promise<void> {
   // Wait for the statistics of the last second of the rollout.
   const until = Date.now();
   await world().story.until(
-    'what was locked',
+    'the lock statistics',
     ({ event, at }) => event === 'locked' && at > until,
     3,
   );
@@ -78,7 +78,7 @@ test('leasehold ls can query a lock server from outside of the Pod network', asy
   await installOperator(world(), '--set', 'lockServers[0].name=orders');
   const words = ['ls', '-n', world().namespace, '--server', 'orders'];
   const environment = { KUBECONFIG: world().surroundings.kubeconfig };
-  const { errors } = await eventually('an answer', async () => {
+  const { errors } = await eventually('a response', async () => {
     const finished = await Program.start(words, environment).finished;
     return finished.code === 0 ? finished : undefined;
   });

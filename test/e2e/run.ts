@@ -84,7 +84,7 @@ async function buildImage(builder: Builder, directory: string): Promise<string> 
   const megabytes = (await stat(archive)).size / 1e6;
   process.stderr.write(`the image has ${megabytes.toFixed(0)} MB\n`);
   if (megabytes >= mostMegabytes) {
-    throw new Error(`the image is to have less than ${String(mostMegabytes)} MB`);
+    throw new Error(`the image must be smaller than ${String(mostMegabytes)} MB`);
   }
   return archive;
 }

@@ -25,7 +25,7 @@ function labelled(): Promise<string[]> {
 
 /** Waits until all responses have come from this Pod for five consecutive seconds. */
 async function answersAlone(pod: string): Promise<void> {
-  await eventually(`nobody but ${pod} that answers`, () => {
+  await eventually(`responses from only ${pod}`, () => {
     const last = world().story.told('answered').slice(-5);
     return last.length === 5 && last.every(({ by }) => by?.join() === pod);
   });
@@ -63,7 +63,7 @@ test('a Service routes to the leader, and no request fails twice during a rollin
   const [ended] = await world().story.untilTold('loaded');
   const { requests = 0, perSecond = 0, failed, failedTwice, slowestMs } = ended;
   process.stdout.write(
-    `at ${String(perSecond)} a second to the leader's Service: ${String(requests)} requests, ${String(failed)} failed, ${String(failedTwice)} of them again; the slowest answer took ${String(slowestMs)} ms\n`,
+    `at ${String(perSecond)} a second to the leader's Service: ${String(requests)} requests, ${String(failed)} failed, ${String(failedTwice)} of them again; the slowest response took ${String(slowestMs)} ms\n`,
   );
   // Even a slow machine must reach a tenth of the target rate.
   expect(perSecond).toBeGreaterThan(10);

@@ -12,7 +12,7 @@ export function useWorld(): () => World {
     world = undefined;
   });
   return () => {
-    if (!world) throw new Error('there is a world only within a test');
+    if (!world) throw new Error('the world is only available inside a test');
     return world;
   };
 }

@@ -151,7 +151,7 @@ function fixtureFrom(hook: (setUp: () => Promise<unknown>) => void): () => Fixtu
     return () => created.remove();
   });
   return () => {
-    if (!fixture) throw new Error('the fixture is there only after its hook has run');
+    if (!fixture) throw new Error('the fixture is only available after its hook has run');
     return fixture;
   };
 }

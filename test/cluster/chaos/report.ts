@@ -20,7 +20,7 @@ export function renderPage(result: ChaosResult, command: string, commit: string)
 
 ${isInLeases ? inLeases(result) : onLockServers(result)}
 Each process reaches the servers through its own proxy. A process that is killed starts again (${String(figures.processes)} in all).
-After each storm, everything has time to recover. Afterwards a checker judges the histories of all processes by the
+After each storm, everything has time to recover. Afterwards a checker verifies the histories of all processes, using the
 machine's monotonic clock.
 
 ${limits(result)}
@@ -28,7 +28,7 @@ ${limits(result)}
 ## Operations
 
 ${number(figures.handoffs)} handovers between processes. The longest wait was ${timeText(figures.longestWait)}.
-${number(figures.rests)} sessions ended as nobody needed them.
+${number(figures.rests)} sessions ended because they were idle.
 
 ${modes(figures)}
 
@@ -67,7 +67,7 @@ function limits({ figures, violations, limit }: ChaosResult): string {
     never('two holders of one lock at the same time, or a writer and a reader', 'exclusion'),
     never('more permits held than the semaphore has', 'permits'),
     never('fencing tokens that did not grow', 'fence'),
-    never('calls that failed for no reason, and processes that did not end', 'error'),
+    never('calls with unexpected errors, and processes that crashed or hung', 'error'),
     [
       'from the end of a storm until each lock was granted, worst',
       `${timeText(limit)}, 2 ttl + 3 s`,
@@ -81,8 +81,8 @@ function limits({ figures, violations, limit }: ChaosResult): string {
 const MODES: Readonly<Record<Mode, string>> = {
   lock: 'a lock',
   write: 'a read-write lock, to write',
-  read: 'the same, to read',
-  downgraded: 'from a write to a read',
+  read: 'a read-write lock, to read',
+  downgraded: 'a downgrade from write to read',
   permit: 'permits of a semaphore',
   term: 'a term of leadership',
 };
@@ -94,7 +94,7 @@ function modes(figures: Figures): string {
     number(holds),
     beside === undefined ? '' : number(beside),
   ]);
-  return table(['what', 'calls', 'holds', 'began beside one of another process'], rows);
+  return table(['what', 'calls', 'holds', 'holds shared with another process'], rows);
 }
 
 function workers({ workers, ports }: ChaosResult): string {
@@ -105,16 +105,16 @@ function workers({ workers, ports }: ChaosResult): string {
     sidecar ? 'yes' : 'no',
     percent(clock.rate),
     hours(clock.offset),
-    servers.length > 1 ? 'both, in turns' : String(ports.indexOf(servers[0] ?? 0) + 1),
+    servers.length > 1 ? 'both, alternating' : String(ports.indexOf(servers[0] ?? 0) + 1),
   ]);
   return table(
     [
       'process',
       'ttl',
       'under `leasehold run`',
-      'locks by a sidecar',
-      'its clock runs',
-      'its wall clock is off',
+      'uses a sidecar',
+      'clock rate',
+      'wall clock offset',
       'API server',
     ],
     rows,
@@ -133,8 +133,8 @@ function faults(figures: Figures): string {
 
 const OF_THE_MACHINE: Readonly<Record<string, string>> = {
   'machine-stall':
-    'the machine, an API server or a worker could not go on for 0.2 s or more: not counted as lateness',
-  'machine-slow': 'the host took over a quarter of the processors for a second: not counted either',
+    'the machine, an API server or a worker stalled for 0.2 s or more: excluded from recovery limits',
+  'machine-slow': 'CPU steal exceeded 25 % for a second: excluded from recovery limits',
 };
 
 function costs(figures: Figures): string {
@@ -145,14 +145,14 @@ function costs(figures: Figures): string {
     timeText(worst),
     number(lost),
   ]);
-  return `After a single fault, the longest time for which a lock that somebody wanted was held by nobody:
+  return `After a single fault, the longest time for which a lock had waiters but no holder:
 
 ${table(['fault', 'times', 'median', 'worst', 'locks that others lost'], rows)}`;
 }
 
 function percent(rate: number): string {
   const difference = (rate - 1) * 100;
-  if (difference === 0) return 'true';
+  if (difference === 0) return 'exact';
   return `${Math.abs(difference).toFixed(1)} % ${difference > 0 ? 'fast' : 'slow'}`;
 }
 

@@ -14,18 +14,18 @@ process.env.NODE_COMPILE_CACHE ??= join(
 const usage = `Usage: npm run chaos -- [--locks <leases|servers>] [--minutes <n>] [--seed <n>] [--workers <n>]
        [--report <file>]
 
-Checks mutual exclusion, fencing and recovery of locks under faults, and exits with 1 on a violation. First of those in
-Leases on two real API servers, then of those of three lock servers.
+Checks mutual exclusion, fencing and recovery of locks under faults, and exits with 1 on a violation. Tests locks in
+Leases on two real API servers first, and then locks on three lock servers.
 
-  --locks <which>  only those in 'leases', or only those of lock 'servers'
-  --minutes <n>    how long each; 2 unless told
-  --seed <n>       which faults; a random one unless told, printed to be repeated
-  --workers <n>    how many processes; 6 unless told, and 12 for lock servers
-  --ttl <seconds>  of the lock servers; 5 unless told, which is their default
-  --report <file>  write the page about those in Leases there, too
-  --only <a,b>     only faults whose kind begins so, such as kill,link; 'none' for no faults
-  --keep <dir>     keep the histories there
-  --gap            print what happened around the longest time that a lock was granted to nobody
+  --locks <which>  test only 'leases' or only 'servers'
+  --minutes <n>    duration of each run (default: 2)
+  --seed <n>       selects the faults (default: random, and printed)
+  --workers <n>    number of processes (default: 6, or 12 for lock servers)
+  --ttl <seconds>  TTL of the lock servers (default: 5)
+  --report <file>  also write the report of the run on Leases to this file
+  --only <a,b>     only faults with these prefixes, such as kill,link, or 'none'
+  --keep <dir>     keep the histories in this directory
+  --gap            print the events around the longest gap between two holders
 `;
 
 const { values } = parseArgs({

@@ -77,7 +77,7 @@ export class Standstills extends Rule {
       const dueAt = dueAfter(faults, since, recoveryLimit(ttl));
       // If the wait began too late for this calm period, it is checked in the next one.
       if (grantedAt <= dueAt || dueAt > calm.until) continue;
-      const message = `${lock} was granted to nobody for ${took.toFixed(0)} ms after all faults were over`;
+      const message = `${lock} was not granted for ${took.toFixed(0)} ms after all faults were over`;
       this.violate('recovery', lock, since, message);
       return;
     }

@@ -266,5 +266,5 @@ export async function endWorkers(
   const hung = workers.filter(({ running }) => running);
   const ended = workers.filter((worker) => !hung.includes(worker));
   const crashes = (await Promise.all(ended.map((worker) => worker.crashes()))).flat();
-  return [...crashes, ...hung.map(({ process }) => `${process} did not end when it was told to`)];
+  return [...crashes, ...hung.map(({ process }) => `${process} did not exit when asked to`)];
 }

@@ -11,7 +11,7 @@ const MEANING: Record<Figure, string> = {
   external: 'buffers, MiB',
   rss: 'resident memory, MiB',
   descriptors: 'open file descriptors',
-  handles: 'what keeps the process alive',
+  handles: 'active handles',
   timers: 'timers',
   listeners: 'listeners on process and shared signal',
 };
@@ -47,15 +47,15 @@ export function report(result: SoakResult, commit: string): string {
   const verdict =
     complaints.length === 0
       ? 'Everything was flat, Node gave no warning, and nothing was left.'
-      : `**Not as it should be: ${complaints.join('; ')}.**`;
+      : `**Failed: ${complaints.join('; ')}.**`;
   return [
     '# A client over time',
     '',
     `\`npm run soak -- --minutes ${minutes}\`, commit \`${commit}\`.`,
     '',
     'One client uses every feature at a steady rate, on the embedded API server, and competes with another client. The',
-    'API server breaks its connections, falls silent, revokes its session and forgets its history. Every half minute the',
-    'client rests for 6 s, collects garbage and counts what it holds. At the end it is closed. The process must then exit',
+    'API server breaks its connections, stops responding, revokes its session and compacts its history. Every half minute the',
+    'client idles for 6 s, collects garbage and counts its resources. At the end it is closed. The process must then exit',
     'by itself, and no session or lock may be left, except those of clients that were closed while the API server was',
     `silent: they expire by their ttl. Here there were ${String(lapsed)}.`,
     '',

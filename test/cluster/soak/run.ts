@@ -8,12 +8,12 @@ const LONGEST_END_MS = 10_000;
 
 const usage = `Usage: npm run soak -- [--minutes <n>] [--report <file>]
 
-One client does all that a client can do, on an embedded API server that breaks its connections, falls
-silent and revokes its session. Exits with 1 if memory, descriptors, handles, timers or listeners grow,
+One client uses every feature, on an embedded API server that breaks its connections, stops
+responding and revokes its session. Exits with 1 if memory, descriptors, handles, timers or listeners grow,
 if Node warns, or if anything is left after close().
 
-  --minutes <n>    how long; 30 unless told
-  --report <file>  write what was found there, as Markdown
+  --minutes <n>    duration of the run (default: 30)
+  --report <file>  also write the Markdown report to this file
 `;
 
 const { values } = parseArgs({

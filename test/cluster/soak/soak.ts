@@ -103,7 +103,7 @@ export async function soak(
     .map(({ figure }) => `${figure} is not flat`);
   if (!load.even) complaints.push('the load was not the same throughout');
   if (code !== 0) complaints.push(`the client ended with ${String(signal ?? code)}: ${errors}`);
-  if (!end) complaints.push('the client did not come to its end');
+  if (!end) complaints.push('the client did not finish');
   if (end && end.left.length > 0) complaints.push(`left after close(): ${end.left.join(', ')}`);
   if (end && tookToExit > AT_ONCE_MS)
     complaints.push('the client did not exit at once after close()');

@@ -12,8 +12,8 @@ const usage = `Usage: npm run versions -- [<pair>...] [--jobs <n>] [--again] [--
 Runs the tests on other versions of the API server and with other storage, such as 1.30 or 1.36/etcd-3.5,
 and writes docs/versions.md. Suites that have passed on a pair are left out until something has changed.
 
-  --jobs <n>    how many pairs are tested side by side; 2 unless told
-  --again       also what has passed
+  --jobs <n>    number of pairs tested in parallel (default: 2)
+  --again       also run the suites that have already passed
   --build-only  only make sure that the programs exist, and print where
 `;
 

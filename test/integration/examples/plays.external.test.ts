@@ -5,19 +5,22 @@ import { played } from './playing.ts';
 /** @param check - receives the example's output */
 function plays(example: string, requirement: Requirement, check: (output: string) => void): void {
   describe.concurrent(example, () => {
-    needs(requirement).test('the example exits cleanly and prints the expected results', async ({ onTestFinished }) => {
-      check(await played(example, onTestFinished));
-    });
+    needs(requirement).test(
+      'the example exits cleanly and prints the expected results',
+      async ({ onTestFinished }) => {
+        check(await played(example, onTestFinished));
+      },
+    );
   });
 }
 
 // A flash sale does not oversell if it uses a lock and a fencing token.
 plays('coupons', POSTGRES, (output) => {
   expect(output).toMatch(/^naive\.ts +sold \d+: OVERSOLD by /m);
-  expect(output).toMatch(/^locked\.ts +sold 40: as many as there are$/m);
+  expect(output).toMatch(/^locked\.ts +sold 40: not oversold$/m);
   expect(output).toMatch(/^locked\.ts, shop-1 frozen in mid-sale +sold \d+: OVERSOLD by /m);
   expect(output).toMatch(
-    /^main\.ts, shop-1 frozen in mid-sale +sold 40: as many as there are; \d+ late writes? refused/m,
+    /^main\.ts, shop-1 frozen in mid-sale +sold 40: not oversold; \d+ late writes? refused/m,
   );
 });
 
@@ -34,7 +37,7 @@ plays('cache', REDIS, (output) => {
     ['main.ts, stale', 1],
   ]);
   expect(output).toMatch(
-    /^pod-5 goes on, and is refused: there is the report that pod-[1-4] has made$/m,
+    /^pod-5 resumes, and its write is rejected: the cache has the report that pod-[1-4] has made$/m,
   );
 });
 
@@ -52,14 +55,14 @@ plays('migration', POSTGRES, (output) => {
   expect(others).toEqual([]);
   expect([...new Set(versions(next))]).toEqual(['2', '3']);
   expect(output).toMatch(/^1000 customers have a key, which was filled in 1000 times$/m);
-  expect(output).toMatch(/^replica-5 has asked nobody for a lock$/m);
+  expect(output).toMatch(/^replica-5 did not need the lock$/m);
 });
 
 // Each day gets exactly one report, even if Pods are killed or frozen.
 plays('scheduled-job', POSTGRES, (output) => {
   expect(output).toMatch(/^pod-1 {2}IS KILLED in the middle$/m);
   expect(output).toMatch(/^pod-2 {2}IS FROZEN in the middle$/m);
-  expect(output).toMatch(/^pod-2 {2}has come too late: there is a report$/m);
+  expect(output).toMatch(/^pod-2 {2}is too late: the report already exists$/m);
   const days = [...output.matchAll(/^pod-\d {2}adds up the day until (.*)$/gm)];
   const [killed, frozen, written] = days.map(([, day]) => day);
   expect([frozen, written]).toEqual([killed, killed]);
@@ -101,14 +104,14 @@ plays('sharded-consumer', POSTGRES, (output) => {
     expect(sender).toMatch(/^consumer-[123]$/);
     expect(sender).not.toBe(name);
   }
-  expect(output).toMatch(/^consumer-3 goes on, and is refused$/m);
-  expect(output).toMatch(/^(\d+) orders, \1 parcels, 0 before an earlier one$/m);
+  expect(output).toMatch(/^consumer-3 resumes, and its write is rejected$/m);
+  expect(output).toMatch(/^(\d+) orders, \1 parcels, 0 out of order$/m);
 });
 
 // A repeating job is skipped while another worker still runs it, and a stopping worker finishes its job.
 plays('bullmq', REDIS, (output) => {
   expect(output).toMatch(/^worker-\d {2}skips a job: another one still runs$/m);
-  const [, told = ''] = /^(worker-\d) is told to end \(SIGTERM\)$/m.exec(output) ?? [];
+  const [, told = ''] = /^(worker-\d) receives SIGTERM$/m.exec(output) ?? [];
   const makers = [...output.matchAll(/^(worker-\d) {2}has made the report$/gm)];
   expect(makers.map(([, name]) => name)).toContain(told);
   expect(makers.some(([, name]) => name !== told)).toBe(true);

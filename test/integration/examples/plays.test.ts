@@ -1,36 +1,42 @@
 import { expect, test } from 'vitest';
 import { played } from './playing.ts';
 
-test.concurrent('the shutdown example finishes requests that hold locks, and exits within its deadline', async ({ onTestFinished }) => {
-  const output = await played('shutdown', onTestFinished);
-  for (const framework of ['express', 'fastify']) {
-    const lines = output.split('\n').filter((line) => line.startsWith(`${framework}  `));
-    const told = lines.map((line) => line.slice(framework.length + 2));
-    expect(told).toEqual([
-      expect.stringMatching(/^serves /),
-      'sends an invoice',
-      'accepts no more requests',
-      'has sent the invoice',
-      'sends an invoice',
-      'has sent the invoice',
-      'ends',
-      // In the second run, the work would take a minute and is aborted.
-      expect.stringMatching(/^serves /),
-      'sends an invoice',
-      'accepts no more requests',
-      'ends',
+test.concurrent(
+  'the shutdown example finishes requests that hold locks, and exits within its deadline',
+  async ({ onTestFinished }) => {
+    const output = await played('shutdown', onTestFinished);
+    for (const framework of ['express', 'fastify']) {
+      const lines = output.split('\n').filter((line) => line.startsWith(`${framework}  `));
+      const told = lines.map((line) => line.slice(framework.length + 2));
+      expect(told).toEqual([
+        expect.stringMatching(/^serves /),
+        'sends an invoice',
+        'accepts no more requests',
+        'has sent the invoice',
+        'sends an invoice',
+        'has sent the invoice',
+        'ends',
+        // In the second run, the work would take a minute and is aborted.
+        expect.stringMatching(/^serves /),
+        'sends an invoice',
+        'accepts no more requests',
+        'ends',
+      ]);
+    }
+    const answers = output.split('\n').filter((line) => line.startsWith('requests: '));
+    expect(answers).toEqual([
+      'requests: 200 and 200, and a late one is refused',
+      'requests: 500 and 500, and a late one is refused',
+      'requests: 200 and 200, and a late one is refused',
+      'requests: 500 and 500, and a late one is refused',
     ]);
-  }
-  const answers = output.split('\n').filter((line) => line.startsWith('requests: '));
-  expect(answers).toEqual([
-    'requests: 200 and 200, and a late one is refused',
-    'requests: 500 and 500, and a late one is refused',
-    'requests: 200 and 200, and a late one is refused',
-    'requests: 500 and 500, and a late one is refused',
-  ]);
-});
+  },
+);
 
-test.concurrent('the orders example loses no update when it uses a lock server', async ({ onTestFinished }) => {
-  const output = await played('orders', onTestFinished);
-  expect(output).toMatch(/^main\.ts +3000 of 3000 items are there$/m);
-});
+test.concurrent(
+  'the orders example loses no update when it uses a lock server',
+  async ({ onTestFinished }) => {
+    const output = await played('orders', onTestFinished);
+    expect(output).toMatch(/^main\.ts +3000 of 3000 items are there$/m);
+  },
+);

@@ -20,35 +20,41 @@ test('npm run example lists the available examples if the name is invalid', asyn
 });
 
 for (const signal of ['SIGINT', 'SIGKILL'] as const) {
-  onlyIf(isEmbedded).test(`an example leaves no processes or files behind after ${signal}`, async () => {
-    const { program, directory } = await started('leader-service', onTestFinished);
-    await program.printed(/^ {2}ticket /m);
-    const pids = childrenOf(program.pid);
-    expect(pids.length).toBeGreaterThanOrEqual(4);
-    const { code } = await program.end(signal);
-    expect(code).toBe(signal === 'SIGINT' ? 130 : null);
-    await eventually('all processes to be gone', () => !pids.some(isAlive));
-    await eventually('all files to be gone', async () => (await readdir(directory)).length === 0);
-  });
+  onlyIf(isEmbedded).test(
+    `an example leaves no processes or files behind after ${signal}`,
+    async () => {
+      const { program, directory } = await started('leader-service', onTestFinished);
+      await program.printed(/^ {2}ticket /m);
+      const pids = childrenOf(program.pid);
+      expect(pids.length).toBeGreaterThanOrEqual(4);
+      const { code } = await program.end(signal);
+      expect(code).toBe(signal === 'SIGINT' ? 130 : null);
+      await eventually('all processes to be gone', () => !pids.some(isAlive));
+      await eventually('all files to be gone', async () => (await readdir(directory)).length === 0);
+    },
+  );
 }
 
 // This example fakes its Pods in the embedded API server. test/e2e tests a Service on a real cluster.
-onlyIf(isEmbedded).test('the Service in the leader-service example routes to the new leader after a failover', async () => {
-  const output = await played('leader-service', onTestFinished);
-  const tickets = [...output.matchAll(/^ {2}ticket (\d+)\.(\d+) from (tickets-\d)$/gm)];
-  expect(tickets.map(([, , number]) => number)).toEqual(['1', '2', '3', '1', '2', '3']);
-  const [first, later] = [tickets[0], tickets[3]];
-  expect(tickets.map(([, , , who]) => who)).toEqual([
-    first?.[3],
-    first?.[3],
-    first?.[3],
-    later?.[3],
-    later?.[3],
-    later?.[3],
-  ]);
-  expect(later?.[3]).not.toBe(first?.[3]);
-  expect(BigInt(later?.[1] ?? 0)).toBeGreaterThan(BigInt(first?.[1] ?? 0));
-  expect(output).toMatch(
-    new RegExp(`^${String(first?.[3])} answers with 503, another Pod leads$`, 'm'),
-  );
-});
+onlyIf(isEmbedded).test(
+  'the Service in the leader-service example routes to the new leader after a failover',
+  async () => {
+    const output = await played('leader-service', onTestFinished);
+    const tickets = [...output.matchAll(/^ {2}ticket (\d+)\.(\d+) from (tickets-\d)$/gm)];
+    expect(tickets.map(([, , number]) => number)).toEqual(['1', '2', '3', '1', '2', '3']);
+    const [first, later] = [tickets[0], tickets[3]];
+    expect(tickets.map(([, , , who]) => who)).toEqual([
+      first?.[3],
+      first?.[3],
+      first?.[3],
+      later?.[3],
+      later?.[3],
+      later?.[3],
+    ]);
+    expect(later?.[3]).not.toBe(first?.[3]);
+    expect(BigInt(later?.[1] ?? 0)).toBeGreaterThan(BigInt(first?.[1] ?? 0));
+    expect(output).toMatch(
+      new RegExp(`^${String(first?.[3])} responds with 503, another Pod leads$`, 'm'),
+    );
+  },
+);
