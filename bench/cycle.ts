@@ -3,11 +3,11 @@ import type { Figure } from './report.ts';
 import { Site } from './site.ts';
 import { median } from '../harness/util/statistics.ts';
 
-/** Rounds of some cycles each; between rounds the order changes. */
+/** The number of rounds, and the number of cycles in each round. */
 const rounds = 5;
 const cycles = 400;
 
-/** An uncontended acquire and release beside a bare CREATE and DELETE, in turns in one process. */
+/** Compares an uncontended acquire and release with a bare CREATE and DELETE, alternating in one process. */
 export async function measure(): Promise<Figure[]> {
   await using site = await Site.open();
   const worker = await site.worker('cycle-worker.ts');
@@ -32,9 +32,12 @@ export async function measure(): Promise<Figure[]> {
     {
       name: 'processor',
       atMost: 0.78,
-      ...overBare(costs, 'ours', 'processor time of the client for them'),
+      ...overBare(costs, 'ours', 'client CPU time per cycle'),
     },
-    { name: 'least', ...overBare(times, 'least', 'only the requests of a safe lock, on a socket') },
-    { name: 'leastProcessor', ...overBare(costs, 'least', 'processor time for those') },
+    {
+      name: 'least',
+      ...overBare(times, 'least', 'baseline: only the requests of a safe lock, on a raw socket'),
+    },
+    { name: 'leastProcessor', ...overBare(costs, 'least', 'CPU time of that baseline') },
   ];
 }

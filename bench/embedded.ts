@@ -13,7 +13,7 @@ const entry = pathToFileURL(join(root, 'dist/testing/index.js')).href;
 const processes = 9;
 const starts = 20;
 
-/** What `ApiServer.start` of the built package costs a test. Needs no API server. */
+/** Measures how long `ApiServer.start` of the built package takes. Needs no real API server. */
 export async function measure(): Promise<Figure[]> {
   build();
   const all: Started[] = [];
@@ -25,17 +25,17 @@ export async function measure(): Promise<Figure[]> {
       name: 'firstStartMs',
       value: median(first),
       atMost: 50,
-      meaning: `ApiServer.start to the first answer, the first of a process; median of ${String(processes)} processes`,
+      meaning: `time from the first ApiServer.start of a process to its first response; median of ${String(processes)} processes`,
     },
     {
       name: 'laterStartMs',
       value: median(later),
-      meaning: `the same, each of the ${String(starts - 1)} that follow`,
+      meaning: `the same for the next ${String(starts - 1)} starts`,
     },
     {
       name: 'importMs',
       value: median(all.map(({ importMs }) => importMs)),
-      meaning: "import 'leasehold/testing', once before",
+      meaning: "time to import 'leasehold/testing'",
     },
   ];
 }

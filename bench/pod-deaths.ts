@@ -19,10 +19,10 @@ import { median, quantile } from '../harness/util/statistics.ts';
 import { Succession, type Passing } from './succession.ts';
 
 /**
- * A process killed under `leasehold run`, and in turns the holder of PostgreSQL's advisory lock: a
- * process of this host, and one in a Pod.
+ * Measures the failover after a process under `leasehold run` is killed. Alternates with killing the holder of a
+ * PostgreSQL advisory lock, both as a host process and in a Pod.
  *
- * @param host - its address for Pods
+ * @param host - the address at which Pods reach this machine
  */
 export async function supervisedDeaths(
   world: World,
@@ -53,7 +53,7 @@ export async function supervisedDeaths(
       name: `${name}P99Ratio`,
       value: quantile(ours, 0.99) / quantile(peers, 0.99),
       atMost: 10,
-      meaning: 'the same of their slowest hundredth',
+      meaning: 'the same ratio at p99',
     },
   ];
   return [
@@ -69,7 +69,7 @@ export async function supervisedDeaths(
   ];
 }
 
-/** What has to wait for a time to pass: nobody tells of the death but the silence. */
+/** Measures the failovers that rely on a TTL, because nothing reports the holder's death. */
 export async function slowDeaths(world: World, redis: Server, deaths: number): Promise<Figure[]> {
   if (deaths === 0) return [];
   const kinds = [alone(world), await clientGo(world), peer(world, 'redlock', redis)];
@@ -91,7 +91,9 @@ export async function slowDeaths(world: World, redis: Server, deaths: number): P
   ];
 }
 
-/** A container killed without supervisor, which the operator reclaims; and the same of client-go's Lease. */
+/**
+ * Measures how fast the operator reclaims the lock of a killed container without a supervisor, and a client-go Lease.
+ */
 export async function reclaimedDeaths(world: World, deaths: number): Promise<Figure[]> {
   if (deaths === 0) return [];
   const kinds = [alone(world), await clientGo(world)];
@@ -102,7 +104,7 @@ export async function reclaimedDeaths(world: World, deaths: number): Promise<Fig
   for (let death = 0; death < deaths; death += 1) {
     await among(world, kinds, `end-${String(death)}`, async ([own, other]) => {
       if (!own || !other) throw new Error('two kinds are needed');
-      // First, as the sessions of the others have to be older.
+      // Measure client-go first, because leasehold's sessions need time to become old enough.
       await optIn(world, other.lock);
       theirs.push(await reclaim(world, kubelet, other));
       ours.push(await reclaim(world, kubelet, own));
@@ -116,7 +118,7 @@ export async function reclaimedDeaths(world: World, deaths: number): Promise<Fig
 }
 
 interface Reclaim extends Passing {
-  /** When the kubelet's report of the death had arrived at a watch. */
+  /** When the kubelet's report of the exit arrived on a watch. */
   readonly reportedAt: number;
 }
 
@@ -133,19 +135,23 @@ function figuresOf(name: string, who: string, deaths: readonly Reclaim[]): Figur
   const kubelet = deaths.map(({ killedAt, reportedAt }) => reportedAt - killedAt);
   const rest = deaths.map(({ reportedAt, grantedAt }) => grantedAt - reportedAt);
   const again = deaths.filter(({ isSamePod }) => isSamePod).length;
-  const whose = again > 0 ? `, ${String(again)} of them in the container that began again` : '';
+  const whose = again > 0 ? `, ${String(again)} of them in the restarted container` : '';
   return [
     {
       name: `${name}Ms`,
       value: median(all),
-      meaning: `${who}, its container killed, by the operator, ${spread(all)}${whose}`,
+      meaning: `${who}, killed container reclaimed by the operator, ${spread(all)}${whose}`,
     },
     {
       name: `${name}ReportMs`,
       value: median(kubelet),
-      meaning: `of it until the kubelet's report had come, ${spread(kubelet)}`,
+      meaning: `time from the kill to the kubelet's report, ${spread(kubelet)}`,
     },
-    { name: `${name}RestMs`, value: median(rest), meaning: `of it the rest, ${spread(rest)}` },
+    {
+      name: `${name}RestMs`,
+      value: median(rest),
+      meaning: `time from the report to the next holder, ${spread(rest)}`,
+    },
   ];
 }
 
@@ -157,7 +163,7 @@ async function optIn(world: World, lease: string): Promise<void> {
   await world.client.expect('PATCH', path, { metadata: { labels } }, { contentType });
 }
 
-/** They begin together, as Pods take their time for it. */
+/** Starts the Pods of all contenders in parallel, because Pods start slowly. Deletes them after `work`. */
 async function among<Result>(
   world: World,
   kinds: readonly Contender[],
@@ -180,7 +186,7 @@ async function inTurns(world: World, successions: readonly Succession[]): Promis
   return passings;
 }
 
-/** As the processes of the peers are killed, and says when. */
+/** Kills the holder from the host, in the same way as the peers' processes, and returns the time of the kill. */
 async function killHolder(world: World, { pod, pid }: Line): Promise<number> {
   const { status } = await world.pod(pod);
   const host = hostProcess(status.containerStatuses?.[0]?.containerID ?? '', pid);

@@ -5,12 +5,12 @@ import { gather, inTurn, rivals, type Contestant } from '../teams.ts';
 import { Servers } from './servers.ts';
 
 const processes = 32;
-/** The first one is not counted. */
+/** The first round is a warm-up and is not counted. */
 const rounds = 4;
 const leadMilliseconds = 500;
 const windowMilliseconds = 4_000;
 
-/** One lock that 32 processes want without pause, each holding it for 5 ms. */
+/** Measures one lock that 32 processes request continuously, each holding it for 5 ms. */
 export async function contended(site: Site): Promise<Figure[]> {
   await using ends = new AsyncDisposableStack();
   const servers = ends.use(await Servers.start(site, 'contended', 2));
@@ -36,13 +36,13 @@ export async function contended(site: Site): Promise<Figure[]> {
       name: `turns32/${peer}`,
       value: rate('leasehold') / rate(peer),
       atLeast: 1,
-      meaning: `turns a second of ${String(processes)} processes: ${told('leasehold')} over ${told(peer)}`,
+      meaning: `turns per second of ${String(processes)} processes: ${told('leasehold')} over ${told(peer)}`,
     })),
     {
       name: 'jain32',
       value: jain('leasehold'),
       atLeast: 0.99,
-      meaning: 'fairness among them: 1 if all have as many turns',
+      meaning: "Jain's fairness index: 1 if all processes get the same number of turns",
     },
   ];
 }

@@ -13,10 +13,10 @@ const clientsOfEach = 20;
 const locksOfClient = 1_000;
 const locks = processes * clientsOfEach * locksOfClient;
 const windowMilliseconds = 30_000;
-/** Memory that was only needed for the moment has been given back by then. */
+/** Time for temporary memory to be freed before a measurement. */
 const settledMilliseconds = 5_000;
 
-/** 100 clients of 3 servers that hold 100,000 locks: what that takes of memory and of the API server. */
+/** Measures memory usage and API server load while 100 clients of 3 servers hold 100,000 locks. */
 export async function crowd(site: Site): Promise<Figure[]> {
   await using servers = await Servers.start(site, 'crowd', 3);
   const { server: redis, authority } = await startRedisTls();
@@ -53,30 +53,46 @@ export async function crowd(site: Site): Promise<Figure[]> {
   const waiting = await own();
   const held = grown(before, holding);
   const waited = grown(holding, waiting);
-  const what = `bytes, of ${String(locks)}`;
+  const what = `bytes, with ${String(locks)} locks`;
   return [
-    { name: 'heldServerBytes', value: held.server, meaning: `servers, a held lock: ${what}` },
-    { name: 'heldRedisBytes', value: redisHeld.server, meaning: `Redis, the same` },
-    { name: 'heldClientBytes', value: held.clients, meaning: `client, a held lock: ${what}` },
-    { name: 'heldIoredisBytes', value: redisHeld.clients, meaning: `ioredis, the same` },
-    { name: 'waiterServerBytes', value: waited.server, meaning: `servers, a waiter: ${what}` },
-    { name: 'waiterClientBytes', value: waited.clients, meaning: `client, a waiter: ${what}` },
+    {
+      name: 'heldServerBytes',
+      value: held.server,
+      meaning: `server memory per held lock: ${what}`,
+    },
+    { name: 'heldRedisBytes', value: redisHeld.server, meaning: `Redis memory per held lock` },
+    {
+      name: 'heldClientBytes',
+      value: held.clients,
+      meaning: `client memory per held lock: ${what}`,
+    },
+    { name: 'heldIoredisBytes', value: redisHeld.clients, meaning: `ioredis memory per held lock` },
+    {
+      name: 'waiterServerBytes',
+      value: waited.server,
+      meaning: `server memory per waiter: ${what}`,
+    },
+    {
+      name: 'waiterClientBytes',
+      value: waited.clients,
+      meaning: `client memory per waiter: ${what}`,
+    },
     {
       name: 'apiRequests',
       value: requests,
       atMost: 30,
-      meaning: 'requests to the API server a second, of 3 servers and 100 clients',
+      meaning: 'API requests per second from 3 servers and 100 clients',
     },
   ];
 }
 
-/** Bytes. */
+/** Memory usage, in bytes. */
 interface Use {
   readonly server: number;
   readonly clients: number;
 }
 
-/** For each lock. */
+/** Returns the memory growth per lock. */
 function grown(before: Use, after: Use): Use {
   return {
     server: (after.server - before.server) / locks,
@@ -96,7 +112,7 @@ function resident(pid: number): number {
   return memoryOf(pid) * 2 ** 20;
 }
 
-/** Requests about Leases, while the clients only hold. */
+/** Measures the rate of Lease requests while the clients only hold their locks. */
 async function requestsASecond({ cluster }: Site): Promise<number> {
   const before = await cluster.countRequests();
   const start = performance.now();

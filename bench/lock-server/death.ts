@@ -8,7 +8,7 @@ import { Servers } from './servers.ts';
 
 const deaths = 25;
 
-/** From SIGKILL of a holder under `leasehold run` until the next process has its lock. */
+/** Measures the time from SIGKILL of a holder under `leasehold run` until the next process holds the lock. */
 export async function death(site: Site): Promise<Figure[]> {
   await using servers = await Servers.start(site, 'death', 2);
   await using postgres = await startPostgres();
@@ -31,7 +31,7 @@ export async function death(site: Site): Promise<Figure[]> {
       name: 'death/postgres',
       value: median(ours) / median(theirs),
       atMost: 2,
-      meaning: `death of a holder under leasehold run to the next process: ${told.join(' over ')}`,
+      meaning: `time from the death of a holder under leasehold run to the next holder: ${told.join(' over ')}`,
     },
   ];
 }

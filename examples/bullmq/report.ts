@@ -14,11 +14,11 @@ const STORE = `
   redis.call('hset', KEYS[1], 'fence', fence, 'value', ARGV[2])
   return 1`;
 
-/** Stands for work that takes longer than the time between two jobs. */
+/** Simulates work that takes longer than the interval between two jobs. */
 export async function makeReport(redis: Redis, { signal, fence }: Held): Promise<void> {
   console.log('makes the report');
   await pause(TAKES_MS, undefined, { signal });
   const isStored = await redis.eval(STORE, 1, 'report', String(fence), new Date().toISOString());
-  if (isStored !== 1) throw new Error('a later report is there already');
+  if (isStored !== 1) throw new Error('a newer report is already stored');
   console.log('has made the report');
 }

@@ -6,7 +6,7 @@ import type { Fault, Worker, WorkerOptions } from '../stage/worker.ts';
 
 const PODS = ['pod-1', 'pod-2', 'pod-3', 'pod-4'];
 const REQUESTS = 10;
-/** As main.ts has it: what has no longer to live than this is stale. */
+/** Same value as in main.ts: an entry whose remaining TTL is at most this long is stale. */
 const STALE_MS = 600_000;
 const BETWEEN_REQUESTS_MS = 50;
 const MAKES = /^makes the report$/;
@@ -19,7 +19,7 @@ interface Pod {
 export async function play(stage: Stage): Promise<void> {
   const { port } = stage.use(await startRedis());
   const redis = new Redis(`redis://127.0.0.1:${String(port)}`);
-  // It has just been started, and is tried again until it is there.
+  // Redis may still be starting. The client retries until it connects.
   redis.on('error', () => undefined);
   stage.use({
     [Symbol.asyncDispose]: async () => {
@@ -47,7 +47,7 @@ export async function play(stage: Stage): Promise<void> {
   const pods = await Promise.all(PODS.map((name) => start('main.ts', name)));
   await askAll('main.ts, nothing cached', pods);
   await askAll('main.ts, fresh', pods);
-  // As if a minute had passed.
+  // Make the entry stale, as if a minute had passed.
   await redis.pexpire('report', STALE_MS);
   await askAll('main.ts, stale', pods, redis);
 
@@ -58,8 +58,10 @@ export async function play(stage: Stage): Promise<void> {
   say('pod-5 is frozen with a report that it has just made');
   await askAll('main.ts, stale', pods, redis);
   frozen.worker.signal('SIGCONT');
-  await frozen.worker.printed(/^report: a later one is there already$/);
-  say(`pod-5 goes on, and is refused: there is ${String(await redis.hget('report', 'value'))}`);
+  await frozen.worker.printed(/^report: a newer value is already cached$/);
+  say(
+    `pod-5 resumes, and its write is rejected: the cache has ${String(await redis.hget('report', 'value'))}`,
+  );
 }
 
 async function startPod(stage: Stage, name: string, options: WorkerOptions): Promise<Pod> {
@@ -70,11 +72,11 @@ async function startPod(stage: Stage, name: string, options: WorkerOptions): Pro
 
 async function ask({ url }: Pod): Promise<string> {
   const answer = await fetch(url);
-  if (!answer.ok) throw new Error(`answered with ${String(answer.status)}`);
+  if (!answer.ok) throw new Error(`the request failed with ${String(answer.status)}`);
   return (await answer.text()).trim();
 }
 
-/** @param untilFresh - where the entry is, if it is to be waited for until that is made anew */
+/** @param untilFresh - if given, waits until the entry in this Redis has been refreshed */
 async function askAll(what: string, pods: readonly Pod[], untilFresh?: Redis): Promise<void> {
   const makes = (): number => pods.reduce((sum, { worker }) => sum + worker.count(MAKES), 0);
   const before = makes();
@@ -82,11 +84,11 @@ async function askAll(what: string, pods: readonly Pod[], untilFresh?: Redis): P
   const requests = pods.flatMap((pod) => Array.from({ length: REQUESTS }, () => ask(pod)));
   await Promise.all(requests);
   const took = `${(performance.now() - begunAt).toFixed(0)} ms`;
-  // Others go on asking.
+  // Keep sending requests until the entry is fresh.
   while (untilFresh && (await untilFresh.pttl('report')) <= STALE_MS) {
     await Promise.all(pods.map(ask));
     await pause(BETWEEN_REQUESTS_MS);
   }
-  const all = `${String(requests.length)} answers in ${took}`;
+  const all = `${String(requests.length)} responses in ${took}`;
   say(`${what.padEnd(26)}${all.padEnd(26)}reports made: ${String(makes() - before)}`);
 }

@@ -18,11 +18,11 @@ interface Pod {
 export async function play(stage: Stage): Promise<void> {
   if (!stage.server) {
     throw new Error(
-      'this one is about Pods: on a cluster, kubectl apply -k examples/leader-service',
+      'this example needs Pods: on a cluster, run kubectl apply -k examples/leader-service',
     );
   }
   const pods = new Pods(stage.server);
-  // It labels the Pod of the leader, and takes the label away from others.
+  // The operator labels the leader's Pod, and removes the label from other Pods.
   const operator = await stage.worker('operator', {
     program: new URL('../../src/cli/main.ts', import.meta.url),
     words: ['operator', '--leader-label', '--election-namespace', 'default', '--port', '0'],
@@ -39,10 +39,10 @@ export async function play(stage: Stage): Promise<void> {
   for (let number = 1; number <= 3; number += 1) say(`  ticket ${await ticketOf(service)}`);
 
   first.worker.signal('SIGTERM');
-  say(`${first.name} is told to end (SIGTERM)`);
+  say(`${first.name} receives SIGTERM`);
   await first.worker.printed(/^leads no more$/);
   const answer = await fetch(first.url);
-  say(`${first.name} answers with ${String(answer.status)}, ${(await answer.text()).trim()}`);
+  say(`${first.name} responds with ${String(answer.status)}, ${(await answer.text()).trim()}`);
   while ((await service()) === first) await pause(TRY_AGAIN_MS);
   say(`the Service reaches ${(await service()).name}`);
   for (let number = 1; number <= 3; number += 1) say(`  ticket ${await ticketOf(service)}`);
@@ -60,7 +60,7 @@ async function startPod(stage: Stage, pods: Pods, name: string): Promise<Pod> {
   return { name, worker, url: `http://127.0.0.1:${port}/` };
 }
 
-/** Stands for the Service and kube-proxy, of which an API server alone has nothing. */
+/** Simulates the Service and kube-proxy, which a bare API server does not have. */
 async function reached(pods: Pods, started: readonly Pod[]): Promise<Pod> {
   for (;;) {
     const [name, ...others] = pods.selected(SELECTOR);
@@ -70,7 +70,7 @@ async function reached(pods: Pods, started: readonly Pod[]): Promise<Pod> {
   }
 }
 
-/** As a client does it that tries again. */
+/** Requests a ticket, and retries until the request succeeds. */
 async function ticketOf(service: () => Promise<Pod>): Promise<string> {
   for (;;) {
     const answer = await fetch((await service()).url);

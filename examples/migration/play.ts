@@ -3,7 +3,7 @@ import { say, type Stage } from '../stage/stage.ts';
 import type { Fault, Worker } from '../stage/worker.ts';
 
 const OTHERS = ['replica-2', 'replica-3', 'replica-4'];
-/** In a transaction: what it has filled in last is not committed. */
+/** Kills the replica inside a transaction, so its last batch is not committed. */
 const DEATH: Fault = { after: 'filled in', signal: 'SIGKILL' };
 
 export async function play(stage: Stage): Promise<void> {
@@ -32,5 +32,5 @@ export async function play(stage: Stage): Promise<void> {
 
   const late = await replica('replica-5');
   await late.printed(/^serves$/);
-  if (late.count(/^waits/) === 0) say('replica-5 has asked nobody for a lock');
+  if (late.count(/^waits/) === 0) say('replica-5 did not need the lock');
 }

@@ -16,11 +16,11 @@ export function rows(page: string, heading: string): string[][] {
   );
 }
 
-/** The names that the first column of a table has: of the first table from this text on. */
+/** Returns the names in the first column of the first table that follows `text`. */
 export function fieldsFrom(page: string, text: string): string[] {
   const whole = readPage(page);
   const start = whole.indexOf(text);
-  if (start < 0) throw new Error(`${page} does not say ${text}`);
+  if (start < 0) throw new Error(`${page} does not contain ${text}`);
   const [table = ''] = /^\|(?:.*\n\|)*.*/m.exec(whole.slice(start)) ?? [];
   return table
     .split('\n')

@@ -1,4 +1,4 @@
-/** How often each kind of fault is chosen for processes that lock by Leases, and by lock servers; and what it is. */
+/** For each kind of fault: its weight in a run on Leases, its weight in a run on lock servers, and a description. */
 export const FAULTS = {
   kill: [6, 8, 'SIGKILL of a process; half of them run under `leasehold run`'],
   'kill-with-supervisor': [2, 3, 'SIGKILL of a process and of its `leasehold run`'],
@@ -9,10 +9,10 @@ export const FAULTS = {
   'link-cut': [4, 2, 'connections reset, new ones refused'],
   'link-reset': [8, 2, 'connections reset'],
   'link-blackhole': [4, 2, 'nothing passes'],
-  'link-deaf': [6, 0, 'requests pass, answers do not'],
-  'link-late': [6, 2, 'answers pass, requests are held back and arrive later'],
-  'link-half-open': [2, 0, 'connections are silent for ever, new ones work'],
-  'route-latency': [0, 6, 'as those of links, on the way to a lock server'],
+  'link-deaf': [6, 0, 'requests pass, responses do not'],
+  'link-late': [6, 2, 'responses pass, requests are held back and arrive later'],
+  'link-half-open': [2, 0, 'open connections carry no more data, new ones work'],
+  'route-latency': [0, 6, 'route-*: like link-*, between a process and a lock server'],
   'route-bandwidth': [0, 2, ''],
   'route-cut': [0, 4, ''],
   'route-reset': [0, 8, ''],
@@ -20,7 +20,7 @@ export const FAULTS = {
   'route-deaf': [0, 6, ''],
   'route-late': [0, 6, ''],
   'route-half-open': [0, 3, ''],
-  'uplink-cut': [0, 2, 'the same from there to the API server'],
+  'uplink-cut': [0, 2, 'uplink-*: like link-*, between a lock server and the API server'],
   'uplink-blackhole': [0, 2, ''],
   'uplink-deaf': [0, 3, ''],
   'uplink-late': [0, 3, ''],
@@ -28,33 +28,33 @@ export const FAULTS = {
   'host-kill-with-supervisor': [
     0,
     3,
-    'SIGKILL of a lock server and its supervisor, and a new start',
+    'SIGKILL of a lock server and its supervisor, then a restart',
   ],
   'host-kill-with-client': [0, 4, 'SIGKILL of a lock server and of a process at the same moment'],
   'host-freeze': [0, 5, 'SIGSTOP of a lock server for 0.1 to 4 ttl'],
-  'host-end': [0, 4, 'SIGTERM of a lock server, and a new start'],
+  'host-end': [0, 4, 'SIGTERM of a lock server, then a restart'],
   'host-update': [0, 2, 'a rolling update of all lock servers'],
-  'server-kill': [2, 1, 'SIGKILL of an API server, and a new start'],
-  'server-stop': [1, 0, 'SIGTERM of an API server, and a new start'],
+  'server-kill': [2, 1, 'SIGKILL of an API server, then a restart'],
+  'server-stop': [1, 0, 'SIGTERM of an API server, then a restart'],
   'server-pause': [2, 2, 'SIGSTOP of an API server for up to 4 s'],
-  'etcd-kill': [1.5, 0, 'SIGKILL of etcd, and a new start'],
+  'etcd-kill': [1.5, 0, 'SIGKILL of etcd, then a restart'],
   'etcd-pause': [1, 1, 'SIGSTOP of etcd for up to 3 s'],
 } as const;
 
 export type FaultKind = keyof typeof FAULTS;
 
-/** What happens to the system, and when. */
+/** Defines which faults are injected, and when. */
 export interface FaultPlan {
   readonly weights: readonly (readonly [FaultKind, number])[];
-  /** How long faults come upon faults: milliseconds. */
+  /** The duration of a storm, a period of overlapping faults, in milliseconds. */
   readonly stormMs: number;
   /**
-   * Between two storms some of these hit somebody who holds a lock, and nothing else happens: what a
-   * recovery takes is then known to be its doing.
+   * Faults that are injected one at a time between two storms, preferably into a lock holder. The recovery time can
+   * then be attributed to that fault.
    */
   readonly singles: readonly FaultKind[];
   readonly betweenStorms: number;
-  /** For how long nothing happens then: longer than all that was hurt may take to recover. */
+  /** The fault-free time after a fault or storm. It must be longer than the recovery may take. */
   readonly calmAfter: (what: FaultKind | 'storm') => number;
 }
 
@@ -65,7 +65,7 @@ function weightsOf(locks: 0 | 1): [FaultKind, number][] {
     .filter(([, weight]) => weight > 0);
 }
 
-/** @param limit - how long a storm needs to be recovered from, in milliseconds */
+/** @param limit - the time allowed for recovery after a storm, in milliseconds */
 export function planOnLeases(limit: number): FaultPlan {
   return {
     weights: weightsOf(0),
@@ -85,11 +85,11 @@ export function planOnLeases(limit: number): FaultPlan {
 }
 
 /**
- * @param ttl - of the sessions of the lock servers, in milliseconds
- * @param clientTtl - for how long the servers count a worker after its last message
+ * @param ttl - the session TTL of the lock servers, in milliseconds
+ * @param clientTtl - how long the servers consider a worker alive after its last message
  */
 export function planOnLockServers(ttl: number, clientTtl: number): FaultPlan {
-  // Others notice, and wait for those whom they do not know.
+  // The other servers detect the failure, then wait one client TTL for clients that they do not know.
   const takeover = 1.1 * ttl + clientTtl + 2_000;
   const orderly = new Set<FaultKind | 'storm'>(['host-update', 'host-end']);
   return {

@@ -11,7 +11,7 @@ const MEANING: Record<Figure, string> = {
   external: 'buffers, MiB',
   rss: 'resident memory, MiB',
   descriptors: 'open file descriptors',
-  handles: 'what keeps the process alive',
+  handles: 'active handles',
   timers: 'timers',
   listeners: 'listeners on process and shared signal',
 };
@@ -21,7 +21,7 @@ export const HEAD =
 
 const WIDTHS = HEAD.split(/ {2,}/).map((title) => Math.max(5, title.length));
 
-/** One line per sample, as they come. */
+/** Formats a sample as one line of progress output. */
 export function line(sample: Sample): string {
   const cells = [
     (sample.at / 60_000).toFixed(1),
@@ -38,7 +38,7 @@ export function line(sample: Sample): string {
   return cells.map((cell, column) => cell.padStart(WIDTHS[column] ?? 0)).join('  ');
 }
 
-/** The whole, as Markdown. */
+/** Formats the full report as Markdown. */
 export function report(result: SoakResult, commit: string): string {
   const { samples, verdicts, load, lapsed, end, faults, complaints, milliseconds } = result;
   const step = Math.max(1, Math.ceil(samples.length / ROWS));
@@ -47,15 +47,15 @@ export function report(result: SoakResult, commit: string): string {
   const verdict =
     complaints.length === 0
       ? 'Everything was flat, Node gave no warning, and nothing was left.'
-      : `**Not as it should be: ${complaints.join('; ')}.**`;
+      : `**Failed: ${complaints.join('; ')}.**`;
   return [
     '# A client over time',
     '',
     `\`npm run soak -- --minutes ${minutes}\`, commit \`${commit}\`.`,
     '',
     'One client uses every feature at a steady rate, on the embedded API server, and competes with another client. The',
-    'API server breaks its connections, falls silent, revokes its session and forgets its history. Every half minute the',
-    'client rests for 6 s, collects garbage and counts what it holds. At the end it is closed. The process must then exit',
+    'API server breaks its connections, stops responding, revokes its session and compacts its history. Every half minute the',
+    'client idles for 6 s, collects garbage and counts its resources. At the end it is closed. The process must then exit',
     'by itself, and no session or lock may be left, except those of clients that were closed while the API server was',
     `silent: they expire by their ttl. Here there were ${String(lapsed)}.`,
     '',
