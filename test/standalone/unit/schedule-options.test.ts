@@ -24,7 +24,11 @@ describe('the options of a job', () => {
   it.each<[string, object, RegExp]>([
     ['neither every nor cron', { atMost: '1m' }, /one of them/],
     ['both every and cron', { every: '1m', cron: '* * * * *', atMost: '1m' }, /one of them/],
-    ['a time zone without cron', { every: '1m', timeZone: 'UTC', atMost: '1m' }, /goes with cron/],
+    [
+      'a time zone without cron',
+      { every: '1m', timeZone: 'UTC', atMost: '1m' },
+      /works only with cron/,
+    ],
     ['a cron expression of four fields', { cron: '0 3 * *', atMost: '1m' }, /minute, hour/],
     ['a cron field out of range', { cron: '61 * * * *', atMost: '1m' }, /minute, hour/],
     ['a cron expression that never matches', { cron: '0 0 30 2 *', atMost: '1m' }, /never comes/],

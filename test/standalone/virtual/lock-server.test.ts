@@ -117,7 +117,7 @@ describe('locks of a lock server reject the unsupported option', () => {
     const options = { detectDeadlock: true };
     for (const lock of [server.lock('a'), server.semaphore('b', { permits: 1 })]) {
       await expect(lock.acquire(options)).rejects.toMatchObject(REFUSED);
-      await expect(lock.run(() => undefined, options)).rejects.toThrow(/leave out detectDeadlock/);
+      await expect(lock.run(() => undefined, options)).rejects.toThrow(/remove detectDeadlock/);
       await cluster.settled(lock.run(() => undefined, { detectDeadlock: false }));
     }
   });

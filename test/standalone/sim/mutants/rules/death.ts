@@ -2,7 +2,7 @@ import type { Rules } from '../mutant.ts';
 
 export const death: Rules = {
   'blank-is-not-dead': {
-    rule: 'Blank: the session is dead',
+    rule: 'Revoked: the session is dead',
     without: 'Waiters wait forever for a revoked session.',
     file: 'src/session/watched-session.ts',
     find: 'isBlank(lease) && isSession(lease)',
@@ -56,7 +56,7 @@ export const death: Rules = {
     shownBy: { test: 'test/standalone/virtual/death.test.ts' },
   },
   'revoke-without-version': {
-    rule: 'it blanks that version by compare-and-swap, which fails if the owner has renewed',
+    rule: 'it empties `holderIdentity` in that version by compare-and-swap, which fails if the owner has renewed',
     without:
       "The owner renews between the observer's read and the revocation. It relies on that renewal, but others count the session as dead.",
     file: 'src/session/watched-session.ts',
@@ -94,7 +94,7 @@ export const death: Rules = {
     shownBy: { test: 'test/standalone/virtual/death.test.ts' },
   },
   'void-ignored': {
-    rule: 'Void: the session lists the attempt. Only that attempt is dead',
+    rule: 'Abandoned: the session lists the attempt. Only that attempt is dead',
     without:
       'A delayed request adds the entry of a finished attempt, which blocks the lock as long as its process lives.',
     file: 'src/session/watched-session.ts',
@@ -186,7 +186,7 @@ export const death: Rules = {
     shownBy: { test: 'test/standalone/virtual/record.test.ts' },
   },
   'blank-session-is-left': {
-    rule: 'The revoker deletes a blank session',
+    rule: 'The revoker deletes a revoked session',
     without: 'Each process that dies leaves a Lease.',
     file: 'src/session/deaths.ts',
     find: 'void => this.#buryLater(lease, keepFor)',

@@ -2,7 +2,7 @@ import type { Rules } from '../mutant.ts';
 
 export const doubt: Rules = {
   'server-error-is-a-refusal': {
-    rule: 'The outcome of a write without an answer (timeout, reset, 5xx) is unknown',
+    rule: 'The outcome of a write without a response (timeout, reset, 5xx) is unknown',
     without:
       'The API server stores a write after its own timeout, but the client assumes that the write failed.',
     file: 'src/kube/transport/response.ts',
@@ -43,7 +43,7 @@ export const doubt: Rules = {
     shownBy: { test: 'test/standalone/fuzz/transport.test.ts' },
   },
   'doubt-ignored': {
-    rule: 'Once its attempt is over, the attempt is void',
+    rule: 'Once its attempt is over, the attempt is abandoned',
     without:
       'A CREATE that arrives after the end of its attempt holds the lock as long as the process lives.',
     file: 'src/session/session.ts',
@@ -92,7 +92,7 @@ export const doubt: Rules = {
     shownBy: { test: 'test/standalone/unit/transport.test.ts' },
   },
   'renewal-tried-again-at-once': {
-    rule: 'After a failure the client pauses',
+    rule: 'After a failure the client backs off',
     without: 'If etcd cannot write, each process sends its renewal hundreds of times a second.',
     file: 'src/session/tenure.ts',
     find: 'if (isConflict(outcome)) return true;',
@@ -121,7 +121,7 @@ export const doubt: Rules = {
     shownBy: { scenario: 'doubt', seeds: [54, 253] },
   },
   'own-stray-is-kept': {
-    rule: 'A process voids entries of its own that it reads and that are not current',
+    rule: 'A process abandons entries of its own that it reads and that are not current',
     without:
       'The process waits behind its own stale entry, because it challenges only other processes.',
     file: 'src/session/sessions.ts',
@@ -135,7 +135,7 @@ export const doubt: Rules = {
     shownBy: { test: 'test/standalone/virtual/by-hand.test.ts' },
   },
   'no-challenge': {
-    rule: "A waiter behind a living holder writes `leasehold.dev/challenge: <attempt id>` on the holder's session after 2 TTL",
+    rule: "A waiter behind a live holder writes `leasehold.dev/challenge: <attempt id>` on the holder's session after 2 TTL",
     without:
       'An etcd restore or a manual edit brings back a released entry. It blocks the lock as long as its process lives.',
     file: 'src/primitives/lock/observation.ts',
@@ -144,7 +144,7 @@ export const doubt: Rules = {
     shownBy: { test: 'test/standalone/virtual/by-hand.test.ts' },
   },
   'challenge-by-the-first-only': {
-    rule: '2 TTL later for each living waiter before it',
+    rule: '2 TTL later for each live waiter before it',
     without: 'Three restored stale entries are first in the queue, and the lock is stuck forever.',
     file: 'src/primitives/lock/observation.ts',
     find: 'this.#challenge(found.record, living.length);',
@@ -152,7 +152,7 @@ export const doubt: Rules = {
     shownBy: { test: 'test/standalone/virtual/by-hand.test.ts' },
   },
   'challenge-unanswered': {
-    rule: 'At its next renewal the owner voids the attempt unless it is current',
+    rule: 'At its next renewal the owner abandons the attempt unless it is current',
     without:
       'An etcd restore or a manual edit brings back a released entry. It blocks the lock as long as its process lives.',
     file: 'src/session/session.ts',
@@ -161,7 +161,7 @@ export const doubt: Rules = {
     shownBy: { test: 'test/standalone/virtual/by-hand.test.ts' },
   },
   'challenge-voids-current': {
-    rule: 'the owner voids the attempt unless it is current',
+    rule: 'the owner abandons the attempt unless it is current',
     without: 'A challenged holder keeps working, but other processes treat its entry as dead.',
     file: 'src/session/session.ts',
     find: 'this.#isOver(challenged)',
@@ -177,7 +177,7 @@ export const doubt: Rules = {
     shownBy: { test: 'test/standalone/virtual/release-by-force.test.ts' },
   },
   'challenge-of-the-next-attempt': {
-    rule: 'the owner voids the attempt unless it is current',
+    rule: 'the owner abandons the attempt unless it is current',
     without:
       'A challenge names a future attempt id. When the process later uses that id, other processes ignore the attempt.',
     file: 'src/session/session.ts',

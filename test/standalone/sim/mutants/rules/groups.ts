@@ -53,7 +53,7 @@ export const groups: Rules = {
     shownBy: { test: 'test/standalone/virtual/deadlock.test.ts' },
   },
   'deadlock-ends-all-waits': {
-    rule: 'so that one of each circle ends',
+    rule: 'so that one of each cycle ends',
     without: 'All waits in a cycle fail, and restart at the same time.',
     file: 'src/primitives/lock/deadlock-watch.ts',
     find: 'compare(locks, other, wait) > 0',

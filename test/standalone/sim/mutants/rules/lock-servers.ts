@@ -12,7 +12,7 @@ export const lockServers: Rules = {
     shownBy: { test: 'test/standalone/unit/server-connection.test.ts' },
   },
   'server-answers-after-its-release': {
-    rule: 'The owner stops answering. / Then it releases the lock',
+    rule: 'The owner stops responding. / Then it releases the lock',
     without:
       'A server whose Pod was force-deleted releases its partitions, and keeps granting their locks alongside the next owner.',
     file: 'src/lock-server/server/serve.ts',
@@ -50,7 +50,7 @@ export const lockServers: Rules = {
     shownBy: { test: 'test/standalone/virtual/lock-server-crash.test.ts' },
   },
   'server-lets-some-messages-pass': {
-    rule: 'What the client says later waits, too',
+    rule: 'Later messages of that client wait, too',
     without:
       'A client requests a lock and cancels. The server handles the cancellation first, and grants a lock that is never released.',
     file: 'src/lock-server/server/admission.ts',
@@ -59,7 +59,7 @@ export const lockServers: Rules = {
     shownBy: { test: 'test/standalone/unit/server-host.test.ts' },
   },
   'server-ignores-the-list-under-way': {
-    rule: 'Until a new list is confirmed, only clients on both lists count as named',
+    rule: 'Until a new list is confirmed, only clients on both lists count as listed',
     without:
       'A client returns while a list without it is being written. The server crashes, and other clients get its locks.',
     file: 'src/lock-server/server/named.ts',
@@ -76,7 +76,7 @@ export const lockServers: Rules = {
     shownBy: { test: 'test/standalone/virtual/lock-server-crash.test.ts' },
   },
   'server-takes-quiet-clients-for-named': {
-    rule: 'Then it must be named again before its next request',
+    rule: 'Then it must be listed again before its next request',
     without:
       'A client gets another lock after a while. The server crashes, and the next one grants that lock to others.',
     file: 'src/lock-server/server/named.ts',
@@ -97,7 +97,7 @@ export const lockServers: Rules = {
     shownBy: { test: 'test/standalone/virtual/quiet-clients.test.ts' },
   },
   'server-takes-missing-clients-for-quiet': {
-    rule: 'No client counts as quiet during a recovery',
+    rule: 'No client counts as idle during a recovery',
     without:
       'A client has still not reported what it holds, and is listed without locks. If this owner crashes, too, others get them.',
     file: 'src/lock-server/server/admission.ts',
@@ -106,7 +106,7 @@ export const lockServers: Rules = {
     shownBy: { test: 'test/standalone/virtual/quiet-clients.test.ts' },
   },
   'server-takes-the-list-for-removed': {
-    rule: 'It serves unnamed clients when that is confirmed',
+    rule: 'It serves unlisted clients when that is confirmed',
     without:
       'The server crashes, and the next owner finds the old list, which lacks the newer clients.',
     file: 'src/lock-server/server/named.ts',
@@ -135,7 +135,7 @@ export const lockServers: Rules = {
     shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
   },
   'server-epoch-by-clock': {
-    rule: 'Before its first answer it writes a higher epoch into the Lease of the partition',
+    rule: 'Before its first response it writes a higher epoch into the Lease of the partition',
     without:
       'If the clock of the next owner is behind, its fences are lower. Resources refuse the holder, and accept stale writers.',
     file: 'src/lock-server/server/partition-term.ts',
@@ -173,7 +173,7 @@ export const lockServers: Rules = {
     shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
   },
   'served-validity-from-answer': {
-    rule: '`sentAt` is when it sent the last answered message',
+    rule: '`sentAt` is when it sent the last acknowledged message',
     without:
       'A paused process reads an old response, and relies on its locks for longer than the server keeps them.',
     file: 'src/lock-server/client/seat.ts',
@@ -200,7 +200,7 @@ export const lockServers: Rules = {
     shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
   },
   'served-grant-that-was-taken': {
-    rule: 'A grant that is taken back before the client relies on it does not count',
+    rule: 'A grant that is revoked before the client relies on it does not count',
     without: 'Somebody takes a lock by force, and two processes hold it, one of them forever.',
     file: 'src/lock-server/client/seat.ts',
     find: "want?.state !== 'waits' && want?.state !== 'granted'",
@@ -242,7 +242,7 @@ export const lockServers: Rules = {
     shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
   },
   'server-waits-for-no-holder': {
-    rule: 'The recovery ends earlier when everybody on the list has said hello or goodbye, or is proven dead',
+    rule: 'The recovery ends earlier when every client on the list has sent a hello or a goodbye, or is proven dead',
     without: 'In a rolling update, clients that find the next owner late lose their locks.',
     file: 'src/lock-server/server/awaited.ts',
     find: 'if (left.held?.size === 0) continue;',
@@ -270,7 +270,7 @@ export const lockServers: Rules = {
     shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
   },
   'server-believes-a-missing-list': {
-    rule: 'or without that Lease, nobody knows them',
+    rule: 'or without that Lease, the clients are unknown',
     without:
       'Somebody deletes the Lease of a partition, and the next owner grants locks that clients hold.',
     file: 'src/lock-server/server/partition-term.ts',
@@ -288,7 +288,7 @@ export const lockServers: Rules = {
     shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
   },
   'server-answers-while-it-hands-over': {
-    rule: 'The owner stops answering',
+    rule: 'The owner stops responding',
     without:
       'A client is granted a lock while the server writes its last list. The next owner grants it to others.',
     file: 'src/lock-server/server/serve.ts',
@@ -309,7 +309,7 @@ export const lockServers: Rules = {
     shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
   },
   'server-lists-whom-it-has-heard': {
-    rule: 'Those who have still not reported stay on the list',
+    rule: 'Clients that have still not reported stay on the list',
     without:
       'Servers stop one after the other, and a client that has reached none of them loses its locks to others.',
     file: 'src/lock-server/server/partition.ts',
@@ -355,7 +355,7 @@ export const lockServers: Rules = {
     shownBy: { test: 'test/standalone/unit/server-host.test.ts' },
   },
   'served-hello-with-business-only': {
-    rule: 'So a client says hello even if it has nothing there any more',
+    rule: 'So a client sends a hello even if it has no locks in that partition any more',
     without:
       'A client gives up its only lock while it has no connection, and the lock stays taken forever.',
     file: 'src/lock-server/client/seat.ts',
@@ -413,7 +413,7 @@ export const lockServers: Rules = {
     shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
   },
   'served-grant-without-validity': {
-    rule: 'the client first waits for the answer to a heartbeat',
+    rule: 'the client first waits for the response to a heartbeat',
     without: 'A paused process reads an old grant of a lock that another client holds now.',
     file: 'src/lock-server/client/seat.ts',
     find: `

@@ -89,7 +89,7 @@ export const locks: Rules = {
     shownBy: { test: 'test/standalone/virtual/record.test.ts' },
   },
   'dead-are-kept': {
-    rule: 'It removes holders and waiters that are dead, void or leaving',
+    rule: 'It removes holders and waiters that are dead, abandoned or leaving',
     without: 'A dead holder keeps its lock.',
     file: 'src/protocol/settle.ts',
     find: 'entry.version <= FORMAT_VERSION && isDead(entry)',
@@ -170,7 +170,7 @@ export const locks: Rules = {
     shownBy: { scenario: 'locks', seeds: [1, 40] },
   },
   'release-competes-for-ever': {
-    rule: 'After five conflicts or refusals in a row / it removes its entry by a patch without a `resourceVersion`, and a waiter settles',
+    rule: 'After five conflicts or rejections in a row / it removes its entry by a patch without a `resourceVersion`, and a waiter settles',
     without:
       'If a controller edits the lock all the time, a holder that has released stays in the record.',
     file: 'src/primitives/lock/release.ts',
@@ -189,7 +189,7 @@ export const locks: Rules = {
     shownBy: { test: 'test/standalone/virtual/record.test.ts' },
   },
   'cancel-ignores-grant': {
-    rule: 'If the answer shows that it was granted meanwhile, the client releases it',
+    rule: 'If the response shows that it was granted meanwhile, the client releases it',
     without:
       'The lock is granted to a wait that has just been cancelled, and stays with it as long as the process lives.',
     file: 'src/primitives/lock/acquisition.ts',
@@ -198,7 +198,7 @@ export const locks: Rules = {
     shownBy: { scenario: 'doubt', seeds: [61, 160] },
   },
   'free-lock-is-not-settled': {
-    rule: 'has no holder, or a dead or void one',
+    rule: 'has no holder, or a dead or abandoned one',
     without: 'After conflicts a holder removes only its own entry, and no waiter grants the lock.',
     file: 'src/primitives/lock/observation.ts',
     find: 'const freed = record.holders.length === 0 ||',
@@ -207,7 +207,7 @@ export const locks: Rules = {
     shownBy: { test: 'test/standalone/virtual/guarded.test.ts' },
   },
   'try-does-not-settle': {
-    rule: 'has no holder, or a dead or void one',
+    rule: 'has no holder, or a dead or abandoned one',
     without: 'Processes that only try never get the lock of a dead holder.',
     file: 'src/primitives/lock/try-once.ts',
     find: "if (settlement.action === 'none') return { result: 'taken' };",
@@ -226,7 +226,7 @@ export const locks: Rules = {
     shownBy: { test: 'test/standalone/virtual/cancel.test.ts' },
   },
   'guard-wants-the-record-empty': {
-    rule: 'If it refuses a DELETE for a dead holder, the client removes the entries first',
+    rule: 'If it rejects a DELETE for a dead holder, the client removes the entries first',
     without: 'In a guarded namespace, the record of a dead holder is never deleted.',
     file: 'src/kube/lease/write-record.ts',
     find: 'guardSaysEmpty(outcome.message)',

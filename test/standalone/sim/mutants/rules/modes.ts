@@ -92,7 +92,7 @@ export const modes: Rules = {
     shownBy: { test: 'test/standalone/virtual/read-write-lock.test.ts' },
   },
   'disagreement-is-not-told': {
-    rule: 'A client fails instead of joining if it and a living entry state different `of`',
+    rule: 'A client fails instead of joining if it and a live entry state different `of`',
     without:
       'Programs that state different numbers of permits exclude each other, and get no error.',
     file: 'src/primitives/lock/disagreement.ts',

@@ -62,7 +62,7 @@ export const operator: Rules = {
     shownBy: { test: 'test/standalone/unit/operator-death.test.ts' },
   },
   'operator-does-not-wait': {
-    rule: 'If the operator did not hear the end when it was reported, it also needs a silence of ttl/3 + ttl/10',
+    rule: 'If the operator missed the report of the termination, the session must also have gone without a renewal for ttl/3 + ttl/10',
     without: 'The operator learns late of an old end, and gives a living process no time to renew.',
     file: 'src/operator/death.ts',
     find: 'left < 0',

@@ -10,7 +10,7 @@ export const schedules: Rules = {
     shownBy: { scenario: 'jobs', seeds: [1, 20], breaks: ['tick-twice'] },
   },
   'run-of-the-living-is-over': {
-    rule: 'its session must be dead or disown the attempt',
+    rule: 'its session must be dead or have abandoned the attempt',
     without: 'A process treats an active run as lost, and starts the next one.',
     file: 'src/primitives/schedule/begin.ts',
     find: 'return deaths.provenDeadNow(entry, target.name.original, signal);',
@@ -112,7 +112,7 @@ export const schedules: Rules = {
     file: 'src/primitives/schedule/begin.ts',
     find: 'isOfSchedule && isSkipped(record, occasion.tick)',
     replace: 'false',
-    shownBy: { test: 'test/standalone/virtual/jobs-by-hand.test.ts' },
+    shownBy: { test: 'test/standalone/virtual/job-pause-and-trigger.test.ts' },
   },
   'request-is-kept': {
     rule: 'The write that begins the run removes the request',

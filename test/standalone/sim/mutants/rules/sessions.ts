@@ -28,7 +28,7 @@ export const sessions: Rules = {
     shownBy: { scenario: 'locks', seeds: [1, 40] },
   },
   'blank-session-begun': {
-    rule: 'If the answer was lost and the session is found blank, the process creates another one',
+    rule: 'If the response was lost and the session is found revoked, the process creates another one',
     without:
       'A session is revoked before its process has confirmed it. The process keeps renewing it while others treat it as dead, so a lock has two holders.',
     file: 'src/session/sessions.ts',
@@ -53,7 +53,7 @@ export const sessions: Rules = {
     shownBy: { test: 'test/standalone/virtual/supervisor.test.ts' },
   },
   'rests-while-needed': {
-    rule: 'A session that stands for nothing ends',
+    rule: 'An idle session, which holds and awaits no lock, is deleted',
     without:
       'A session ends while its process holds a lock. Others take the lock, and both hold it until the first one finds out.',
     file: 'src/session/sessions.ts',
@@ -78,7 +78,7 @@ export const sessions: Rules = {
     shownBy: { scenario: 'locks', seeds: [1, 40] },
   },
   'blank-session-renewed': {
-    rule: 'if `uid` and holder are still its own / With an empty `holderIdentity` the session is dead, for everybody and for all of its locks',
+    rule: 'if `uid` and holder are still its own / With an empty `holderIdentity` the session is dead, for every process and for all of its locks',
     without:
       'The owner of a revoked session renews the new version and goes on, although others have its locks.',
     file: 'src/session/session.ts',
@@ -150,7 +150,7 @@ export const sessions: Rules = {
     shownBy: { scenario: 'locks', seeds: [19, 218] },
   },
   'lost-lock-released-under-work': {
-    rule: 'each when its work has ended',
+    rule: 'each when its work has stopped',
     without: "Others get the lock while the previous holder's work is still stopping.",
     file: 'src/primitives/lock/holder-entry.ts',
     find: 'super.lost(reason, loss);',
@@ -161,7 +161,7 @@ export const sessions: Rules = {
     shownBy: { test: 'test/standalone/virtual/deleted-session.test.ts' },
   },
   'lost-lock-released-by-its-caller': {
-    rule: 'releases those of `run`',
+    rule: 'releases the locks held by `run`',
     without:
       'A caller releases a lost lock immediately, and others get it while the work is still stopping.',
     file: 'src/primitives/lock/cohort.ts',

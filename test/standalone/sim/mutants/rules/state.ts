@@ -36,7 +36,7 @@ export const state: Rules = {
     shownBy: { test: 'test/standalone/virtual/barrier.test.ts' },
   },
   'latch-forgets-rounds': {
-    rule: 'Waiters of a round go on when that round or a later one has opened',
+    rule: 'Waiters of a round continue when that round or a later one has opened',
     without: 'The latch opens and is reset at once, and its waiters wait forever.',
     file: 'src/primitives/state/latch.ts',
     find: 'state.opened >= (uid === first.uid ? first.state.round : 1)',
@@ -52,7 +52,7 @@ export const state: Rules = {
     shownBy: { scenario: 'shared', seeds: [1, 5], breaks: ['passed-early'] },
   },
   'dead-parties-count': {
-    rule: 'Before that it checks that the others live',
+    rule: 'Before that it checks that the others are alive',
     without: 'The barrier opens although some of its parties have died.',
     file: 'src/primitives/state/barrier-kind.ts',
     find: 'unseen.length > 0',
@@ -68,7 +68,7 @@ export const state: Rules = {
     shownBy: { test: 'test/standalone/virtual/barrier.test.ts' },
   },
   'barrier-of-another-era': {
-    rule: 'nobody takes a new barrier for a deleted one',
+    rule: 'no party mistakes a new barrier for a deleted one',
     without: 'Somebody deletes a barrier, and its parties pass with those of the next one.',
     file: 'src/primitives/state/barrier-kind.ts',
     find: 'if (state.era === era)',
@@ -76,7 +76,7 @@ export const state: Rules = {
     shownBy: { test: 'test/standalone/virtual/barrier.test.ts' },
   },
   'arrival-in-doubt-counts': {
-    rule: 'An arrival that may or may not be stored is void',
+    rule: 'An arrival that may or may not be stored is abandoned',
     without: 'A party gives up, and others pass the barrier as if it had arrived.',
     file: 'src/primitives/state/arrival.ts',
     find: 'if (this.#mayBeIn)',
