@@ -10,10 +10,10 @@ import {
 import type { Outcome } from '../kube/outcome.ts';
 import { errorOf } from '../kube/status-error.ts';
 import type { Requests } from '../kube/transport/transport.ts';
-import type { LockIndex, StuckQueues, Turnover } from './lock-index.ts';
-import type { PodIndex } from './pod-index.ts';
-import type { Reporter } from './report.ts';
-import type { Settler } from './settler.ts';
+import type { LockIndex, StuckQueues, Turnover } from './cache/lock-store.ts';
+import type { PodIndex } from './cache/pod-store.ts';
+import type { Reporter } from './events/report.ts';
+import type { Settler } from './controllers/locks/settler.ts';
 import { guardSaysWait } from '../kube/principal.ts';
 import type { Workshop } from '../kube/lease/compare-and-swap.ts';
 

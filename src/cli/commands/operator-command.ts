@@ -97,7 +97,7 @@ async function operate(flags: OperatorFlags): Promise<number> {
     await Promise.all([
       import('../../kube/cluster.ts'),
       import('../../operator/run-operator.ts'),
-      import('../../operator/holder.ts'),
+      import('../../operator/proofs/holder-identity.ts'),
       import('../../protocol/lease-name.ts'),
       import('pino'),
     ]);

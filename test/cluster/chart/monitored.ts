@@ -1,7 +1,7 @@
 import type { Outcome } from '../../../src/kube/outcome.ts';
 import { codeOf, ELECTION, ELECTION_TIMES, verbOf } from '../../../src/operator/run-operator.ts';
-import { Metrics } from '../../../src/operator/metrics.ts';
-import { Operator } from '../../../src/operator/operator.ts';
+import { Metrics } from '../../../src/operator/metrics/metrics.ts';
+import { Operator } from '../../../src/operator/manager.ts';
 import type { DirectRequests } from '../../../src/testing/virtual/direct-requests.ts';
 import { wallOf, type Host } from '../../../src/testing/virtual/host.ts';
 import { OperatorWorld } from '../../standalone/unit/operator-world.ts';

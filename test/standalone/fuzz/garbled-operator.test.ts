@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { isLeaseholdError } from '../../../src/util/errors.ts';
 import { parseRecord } from '../../../src/protocol/record.ts';
 import { leaseApi } from '../../../src/kube/lease/lease-api.ts';
-import { Operator } from '../../../src/operator/operator.ts';
+import { Operator } from '../../../src/operator/manager.ts';
 import { giveUpTerm, reclaim } from '../../../src/supervisor/reclaim.ts';
 import { DirectRequests } from '../../../src/testing/virtual/direct-requests.ts';
 import { Host } from '../../../src/testing/virtual/host.ts';

@@ -27,7 +27,7 @@ describe('the docs', () => {
   });
 
   it('tell of each reason of an Event', () => {
-    const source = readPage('src/operator/event-writer.ts');
+    const source = readPage('src/operator/events/event-writer.ts');
     const reasons = source.matchAll(/(?:normal|warning)\('(\w+)'/g);
     const told = rows('docs/operator.md', 'reason').map(([, reason]) => unquoted(reason));
     expect(new Set(told)).toEqual(new Set([...reasons].map(([, reason]) => reason)));

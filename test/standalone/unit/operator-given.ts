@@ -1,14 +1,14 @@
 import type { Lease } from '../../../src/protocol/lease.ts';
 import { newSessionLease } from '../../../src/protocol/session-lease.ts';
-import { verdictOn, type Proof, type Verdict } from '../../../src/operator/death.ts';
-import { holderPatterns, type KnownPods } from '../../../src/operator/holder.ts';
-import { observedPod, type ObservedPod } from '../../../src/operator/observed-pod.ts';
-import { PodIndex } from '../../../src/operator/pod-index.ts';
+import { verdictOn, type Proof, type Verdict } from '../../../src/operator/proofs/death.ts';
+import { holderPatterns, type KnownPods } from '../../../src/operator/proofs/holder-identity.ts';
+import { observedPod, type ObservedPod } from '../../../src/operator/cache/observed-pod.ts';
+import { PodIndex } from '../../../src/operator/cache/pod-store.ts';
 import {
   verdictOnTerm,
   type TermEnd,
   type TermVerdict,
-} from '../../../src/operator/term-reclaim.ts';
+} from '../../../src/operator/controllers/terms/term-controller.ts';
 
 /** What a process makes up. */
 export const UUID = '6f1c1c6a-8d5b-4a53-9a0e-2f3f6f0b7f11';

@@ -1,13 +1,13 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { leaderLabelValue } from '../../../src/protocol/lease-name.ts';
-import { holderPatterns } from '../../../src/operator/holder.ts';
+import { holderPatterns } from '../../../src/operator/proofs/holder-identity.ts';
 import {
   planLabels,
   podOfLeader,
   type LabelledElection,
-} from '../../../src/operator/leader-labels.ts';
-import type { ObservedPod } from '../../../src/operator/observed-pod.ts';
+} from '../../../src/operator/controllers/leader-labels/leader-label-controller.ts';
+import type { ObservedPod } from '../../../src/operator/cache/observed-pod.ts';
 import { known, pod as podOf } from './operator-given.ts';
 
 function pod(name: string, label?: string, isOurs = true): ObservedPod {

@@ -5,10 +5,10 @@ import {
   indexedLock,
   type IndexedLock,
   type SessionRef,
-} from '../../../src/operator/lock-index.ts';
-import { MissingSessions } from '../../../src/operator/missing-sessions.ts';
-import type { Report } from '../../../src/operator/report.ts';
-import { Settler } from '../../../src/operator/settler.ts';
+} from '../../../src/operator/cache/lock-store.ts';
+import { MissingSessions } from '../../../src/operator/controllers/garbage-collection/missing-sessions.ts';
+import type { Report } from '../../../src/operator/events/report.ts';
+import { Settler } from '../../../src/operator/controllers/locks/settler.ts';
 import { DirectRequests } from '../../../src/testing/virtual/direct-requests.ts';
 import { Host } from '../../../src/testing/virtual/host.ts';
 import { unknown } from '../sim/world/answers.ts';

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { ServerMetrics } from '../../../src/cli/lock-server/metrics.ts';
-import { Metrics } from '../../../src/operator/metrics.ts';
+import { Metrics } from '../../../src/operator/metrics/metrics.ts';
 import { readPage } from '../../../harness/docs/tables.ts';
 import { refused } from '../sim/world/answers.ts';
 import { OperatorWorld, type TestOperator, intercept } from './operator-world.ts';

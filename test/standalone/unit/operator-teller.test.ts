@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { HOLDER_PREFIX } from '../../../src/protocol/record.ts';
 import { leaseApi } from '../../../src/kube/lease/lease-api.ts';
-import { noticesOf } from '../../../src/operator/event-writer.ts';
-import type { Report } from '../../../src/operator/report.ts';
+import { noticesOf } from '../../../src/operator/events/event-writer.ts';
+import type { Report } from '../../../src/operator/events/report.ts';
 import { findHolder, releaseHolder } from '../../../src/admin/repair/release-by-force.ts';
 import { reclaim } from '../../../src/supervisor/reclaim.ts';
 import { must } from '../virtual/world/helpers.ts';

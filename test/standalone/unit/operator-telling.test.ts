@@ -3,9 +3,9 @@ import { Gauge, Registry } from 'prom-client';
 import { afterEach, describe, expect, it } from 'vitest';
 import { systemClock } from '../../../src/kube/system-clock.ts';
 import { checkOperatorPermissions, CountingTransport } from '../../../src/operator/run-operator.ts';
-import { operatorLog, type Report } from '../../../src/operator/report.ts';
-import { Metrics } from '../../../src/operator/metrics.ts';
-import { serveProbes } from '../../../src/operator/probe-server.ts';
+import { operatorLog, type Report } from '../../../src/operator/events/report.ts';
+import { Metrics } from '../../../src/operator/metrics/metrics.ts';
+import { serveProbes } from '../../../src/operator/metrics/probe-server.ts';
 import { done } from '../sim/world/answers.ts';
 import { accessTo, listen } from './local-server.ts';
 import {

@@ -1,10 +1,10 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { Lease } from '../../../src/protocol/lease.ts';
-import { holderPatterns } from '../../../src/operator/holder.ts';
-import type { ObservedPod } from '../../../src/operator/observed-pod.ts';
-import { PodIndex } from '../../../src/operator/pod-index.ts';
+import { holderPatterns } from '../../../src/operator/proofs/holder-identity.ts';
+import type { ObservedPod } from '../../../src/operator/cache/observed-pod.ts';
+import { PodIndex } from '../../../src/operator/cache/pod-store.ts';
 import { LARGE_VERSION } from '../../../harness/cluster/large-version.ts';
-import { isReclaimable, type TermEnd } from '../../../src/operator/term-reclaim.ts';
+import { isReclaimable, type TermEnd } from '../../../src/operator/controllers/terms/term-controller.ts';
 import {
   UUID,
   ended,

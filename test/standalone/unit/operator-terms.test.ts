@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { microTime } from '../../../src/protocol/lease.ts';
-import type { Report } from '../../../src/operator/report.ts';
+import type { Report } from '../../../src/operator/events/report.ts';
 import { unknown } from '../sim/world/answers.ts';
 import { OperatorWorld, ledLease, intercept } from './operator-world.ts';
 

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { Backlog, ReclaimQueue } from '../../../src/operator/queues.ts';
+import { Backlog, ReclaimQueue } from '../../../src/operator/work-queue.ts';
 import { Host } from '../../../src/testing/virtual/host.ts';
 import { VirtualTime } from '../../../src/testing/virtual/time.ts';
 import { refused } from '../sim/world/answers.ts';

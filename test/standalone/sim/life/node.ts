@@ -1,5 +1,5 @@
 import type { Lease } from '../../../../src/protocol/lease.ts';
-import { Operator } from '../../../../src/operator/operator.ts';
+import { Operator } from '../../../../src/operator/manager.ts';
 import { ApiHandler } from '../../../../src/testing/api-server/handler.ts';
 import { Host } from '../../../../src/testing/virtual/host.ts';
 import { Violation } from '../invariants/violation.ts';

@@ -5,7 +5,7 @@ export const operator: Rules = {
     rule: "the kubelet reports the end of the session's container / All conditions",
     without:
       'A kubelet reports the end of a container that it has lost sight of, while the process runs.',
-    file: 'src/operator/observed-pod.ts',
+    file: 'src/operator/cache/observed-pod.ts',
     find: '|| !isSeen(terminated)',
     replace: '',
     shownBy: { test: 'test/standalone/unit/operator-death.test.ts' },
@@ -13,7 +13,7 @@ export const operator: Rules = {
   'operator-takes-any-container': {
     rule: "the kubelet reports the end of the session's container",
     without: 'The end of a sidecar revokes the session of a living process.',
-    file: 'src/operator/death.ts',
+    file: 'src/operator/proofs/death.ts',
     find: 'start >= latest.finishedAt) return undefined;',
     replace: 'start >= latest.finishedAt) continue;',
     shownBy: { test: 'test/standalone/unit/operator-death.test.ts' },
@@ -21,7 +21,7 @@ export const operator: Rules = {
   'operator-takes-any-pod': {
     rule: "the kubelet reports the end of the session's container",
     without: "The end of one Pod's container revokes the session of another Pod.",
-    file: 'src/operator/death.ts',
+    file: 'src/operator/proofs/death.ts',
     find: '|| owners[0].uid !== pod.uid',
     replace: '',
     shownBy: { test: 'test/standalone/unit/operator-death.test.ts' },
@@ -29,7 +29,7 @@ export const operator: Rules = {
   'operator-ignores-when': {
     rule: 'The session began in that run',
     without: "The end of a container's last run revokes the session of the present one.",
-    file: 'src/operator/death.ts',
+    file: 'src/operator/proofs/death.ts',
     find: 'startedAt <= start && start < finishedAt',
     replace: 'startedAt <= start || start < finishedAt',
     shownBy: { test: 'test/standalone/unit/operator-death.test.ts' },
@@ -38,7 +38,7 @@ export const operator: Rules = {
     rule: 'by the clocks of node and API server',
     without:
       "The node's clock was set back, so the living session seems to have begun before the last container ended.",
-    file: 'src/operator/observed-pod.ts',
+    file: 'src/operator/cache/observed-pod.ts',
     find: 'earlier.some(({ finishedAt }) => finishedAt > began)',
     replace: 'false',
     shownBy: { test: 'test/standalone/unit/operator-death.test.ts' },
@@ -47,7 +47,7 @@ export const operator: Rules = {
     rule: 'by the clocks of node and API server',
     without:
       "The node's clock was set back, so a process that began after the end seems to have begun before it.",
-    file: 'src/operator/death.ts',
+    file: 'src/operator/proofs/death.ts',
     find: 'written <= stored + MOST_AHEAD_MS && written >= stored - latency',
     replace: 'written <= stored + MOST_AHEAD_MS * 1e9 && written >= stored - latency * 1e9',
     shownBy: { test: 'test/standalone/unit/operator-death.test.ts' },
@@ -55,7 +55,7 @@ export const operator: Rules = {
   'operator-forgets-renewals': {
     rule: 'and was not renewed since',
     without: 'A process renews after the reported end, so it lives, and loses its locks.',
-    file: 'src/operator/death.ts',
+    file: 'src/operator/proofs/death.ts',
     find: 'renewTime >= last + RESOLUTION_MS',
     replace: 'false',
     also: [{ find: 'finishedAt < latest', replace: 'false' }],
@@ -64,7 +64,7 @@ export const operator: Rules = {
   'operator-does-not-wait': {
     rule: 'If the operator did not hear the end when it was reported, it also needs a silence of ttl/3 + ttl/10',
     without: 'The operator learns late of an old end, and gives a living process no time to renew.',
-    file: 'src/operator/death.ts',
+    file: 'src/operator/proofs/death.ts',
     find: 'left < 0',
     replace: 'left < Infinity',
     shownBy: { test: 'test/standalone/unit/operator-death.test.ts' },
@@ -72,7 +72,7 @@ export const operator: Rules = {
   'operator-ignores-lock-delay': {
     rule: 'Each process that settles counts it',
     without: 'The operator passes on the locks of a dead holder before their lock-delay is over.',
-    file: 'src/operator/settler.ts',
+    file: 'src/operator/controllers/locks/settler.ts',
     find: 'isFinal && this.#parts.clock.now() - finalSince >= lockDelayOf(entry)',
     replace: 'isFinal',
     shownBy: { test: 'test/standalone/unit/operator-settler.test.ts' },
@@ -81,7 +81,7 @@ export const operator: Rules = {
     rule: 'A death counts until an hour after the lock-delay',
     without:
       'A restore of etcd brings back a session, and its process lives on. The operator takes away its locks as long as the operator runs.',
-    file: 'src/operator/settler.ts',
+    file: 'src/operator/controllers/locks/settler.ts',
     find: 'countedFor >= FORGOTTEN_AFTER_MS',
     replace: 'false',
     shownBy: { test: 'test/standalone/unit/operator-settler.test.ts' },
@@ -90,7 +90,7 @@ export const operator: Rules = {
     rule: 'dead one TTL after a read has shown that',
     without:
       'Somebody removes the label of a session, so a list by labels does not show it. Others get its locks while it holds them.',
-    file: 'src/operator/missing-sessions.ts',
+    file: 'src/operator/controllers/garbage-collection/missing-sessions.ts',
     find: 'if (isMissing(read))',
     replace: "if (read.kind === 'done' || isMissing(read))",
     shownBy: { test: 'test/standalone/unit/operator-housekeeping.test.ts' },
@@ -99,7 +99,7 @@ export const operator: Rules = {
     rule: 'A Pod that is missing, not ready or being deleted may still run',
     without:
       "The leader's Pod is not in the list, but leads. The end of another Pod with its name releases the Lease.",
-    file: 'src/operator/pod-index.ts',
+    file: 'src/operator/cache/pod-store.ts',
     find: 'pods: [...present, ...gone]',
     replace: 'pods: present.filter(({ uid }) => !gone.some((one) => one.uid === uid))',
     shownBy: { test: 'test/standalone/unit/operator-term-proof.test.ts' },
@@ -108,7 +108,7 @@ export const operator: Rules = {
     rule: 'The operator releases the Lease of a leader that has ended',
     without:
       'The next process in a Pod has the same name. It goes on with the term, and the operator releases its Lease.',
-    file: 'src/operator/holder.ts',
+    file: 'src/operator/proofs/holder-identity.ts',
     find: "named.unique !== '' && !isOfPod",
     replace: "named.unique === '' || !isOfPod",
     shownBy: { test: 'test/standalone/unit/operator-term-proof.test.ts' },
@@ -117,7 +117,7 @@ export const operator: Rules = {
     rule: 'The operator releases the Lease of a leader that has ended',
     without:
       "Two Pods may have the leader's identity. The operator releases the Lease when the one that does not lead ends.",
-    file: 'src/operator/term-reclaim.ts',
+    file: 'src/operator/controllers/terms/term-controller.ts',
     find: '!pod || another ||',
     replace: '!pod ||',
     shownBy: { test: 'test/standalone/unit/operator-term-proof.test.ts' },
@@ -125,7 +125,7 @@ export const operator: Rules = {
   'operator-ignores-the-opt-in': {
     rule: 'if the Lease or its namespace has the label `leasehold.dev/reclaim=enabled`',
     without: 'The operator releases Leases whose owners did not ask for it.',
-    file: 'src/operator/term-reclaim.ts',
+    file: 'src/operator/controllers/terms/term-controller.ts',
     find: 'return isOptedIn && !isFree(lease);',
     replace: 'return (isOptedIn || choice !== DISABLED) && !isFree(lease);',
     also: [

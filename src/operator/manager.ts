@@ -10,9 +10,9 @@ import { asLease } from '../kube/lease/lease-shape.ts';
 import { errorOf } from '../kube/status-error.ts';
 import type { Requests } from '../kube/transport/transport.ts';
 import type { Context } from './context.ts';
-import { holderPatterns } from './holder.ts';
-import { Housekeeping, type SessionSweep } from './housekeeping.ts';
-import { LeaderLabels } from './leader-labels.ts';
+import { holderPatterns } from './proofs/holder-identity.ts';
+import { Housekeeping, type SessionSweep } from './controllers/garbage-collection/garbage-collector.ts';
+import { LeaderLabels } from './controllers/leader-labels/leader-label-controller.ts';
 import {
   indexedJob,
   indexedLock,
@@ -21,16 +21,16 @@ import {
   Turnover,
   type IndexedJob,
   type IndexedLock,
-} from './lock-index.ts';
-import { Mirror, keyOfName, type Named } from './mirror.ts';
-import { observedPod } from './observed-pod.ts';
-import { PodIndex } from './pod-index.ts';
-import { Reclaimer } from './reclaim.ts';
-import { tellingDoubtsOnce, type Reporter } from './report.ts';
-import { Settler } from './settler.ts';
-import { Teller } from './teller.ts';
-import { TermReclaimer } from './term-reclaim.ts';
-import type { WatchHealth } from './metrics.ts';
+} from './cache/lock-store.ts';
+import { Mirror, keyOfName, type Named } from './cache/store.ts';
+import { observedPod } from './cache/observed-pod.ts';
+import { PodIndex } from './cache/pod-store.ts';
+import { Reclaimer } from './controllers/sessions/session-controller.ts';
+import { tellingDoubtsOnce, type Reporter } from './events/report.ts';
+import { Settler } from './controllers/locks/settler.ts';
+import { Teller } from './controllers/lock-events/lock-event-controller.ts';
+import { TermReclaimer } from './controllers/terms/term-controller.ts';
+import type { WatchHealth } from './metrics/metrics.ts';
 
 const DEADLINE_MS = 5_000;
 const FOLLOWED = `${ROLE_LABEL} in (lock,${STATE_ROLE})`;

@@ -1,20 +1,20 @@
-import { isAborted } from '../util/abort.ts';
-import { pause } from '../util/clock.ts';
-import type { Lease } from '../protocol/lease.ts';
-import { isBlank, isSession, revokerOf } from '../protocol/session-lease.ts';
-import { REVOKER } from '../kube/lease/lease-api.ts';
-import { isMissing } from '../kube/outcome.ts';
-import { sessionState } from '../session/session-state.ts';
-import type { Context } from './context.ts';
+import { isAborted } from '../../../util/abort.ts';
+import { pause } from '../../../util/clock.ts';
+import type { Lease } from '../../../protocol/lease.ts';
+import { isBlank, isSession, revokerOf } from '../../../protocol/session-lease.ts';
+import { REVOKER } from '../../../kube/lease/lease-api.ts';
+import { isMissing } from '../../../kube/outcome.ts';
+import { sessionState } from '../../../session/session-state.ts';
+import type { Context } from '../../context.ts';
 import {
   sessionOf,
   type IndexedEntry,
   type SessionRef,
   type StuckQueue,
   type Turn,
-} from './lock-index.ts';
-import { RateLimit } from './queues.ts';
-import { lockRef, type PodRef, type Report, type StuckBehind } from './report.ts';
+} from '../../cache/lock-store.ts';
+import { RateLimit } from '../../work-queue.ts';
+import { lockRef, type PodRef, type Report, type StuckBehind } from '../../events/report.ts';
 
 /** A wait that is worth an Event. Most waits take milliseconds. */
 const LONG_WAIT_MS = 1_000;

@@ -1,5 +1,5 @@
-import { invalid, textOf, type LeaseholdError } from '../util/errors.ts';
-import type { ObservedPod } from './observed-pod.ts';
+import { invalid, textOf, type LeaseholdError } from '../../util/errors.ts';
+import type { ObservedPod } from '../cache/observed-pod.ts';
 
 /** The Pods of a namespace, and what is needed to find the Pod that an identity belongs to. */
 export interface KnownPods {

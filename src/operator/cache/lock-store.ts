@@ -1,14 +1,14 @@
-import { recordIn } from '../protocol/record.ts';
-import { FORMAT_VERSION, type Entry } from '../protocol/entry.ts';
-import type { Lease } from '../protocol/lease.ts';
-import { REVOKER } from '../kube/lease/lease-api.ts';
-import { isOf } from '../admin/repair/revoke.ts';
-import { Mirror } from './mirror.ts';
-import { unlessThrown } from '../util/errors.ts';
-import { comingTroubles, type ComingTrouble, type JobTrouble } from '../protocol/job-trouble.ts';
-import { isSchedule, parseSchedule } from '../protocol/schedule.ts';
-import type { Clock } from '../util/clock.ts';
-import { longestStandstill } from '../protocol/standstill.ts';
+import { recordIn } from '../../protocol/record.ts';
+import { FORMAT_VERSION, type Entry } from '../../protocol/entry.ts';
+import type { Lease } from '../../protocol/lease.ts';
+import { REVOKER } from '../../kube/lease/lease-api.ts';
+import { isOf } from '../../admin/repair/revoke.ts';
+import { Mirror } from './store.ts';
+import { unlessThrown } from '../../util/errors.ts';
+import { comingTroubles, type ComingTrouble, type JobTrouble } from '../../protocol/job-trouble.ts';
+import { isSchedule, parseSchedule } from '../../protocol/schedule.ts';
+import type { Clock } from '../../util/clock.ts';
+import { longestStandstill } from '../../protocol/standstill.ts';
 
 /** A session, as the entry of a lock names it. */
 export interface SessionRef {

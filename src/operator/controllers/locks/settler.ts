@@ -1,14 +1,14 @@
-import { mapSome } from '../util/map-some.ts';
-import { FORMAT_VERSION, type Entry } from '../protocol/entry.ts';
-import { lockDelayOf } from '../protocol/lock-delay.ts';
-import { parseRecord } from '../protocol/record.ts';
-import { foundBy } from '../kube/status-error.ts';
-import { settleLock } from '../admin/repair/revoke.ts';
-import { briefly, type Context } from './context.ts';
-import type { Proof } from './death.ts';
-import { sessionKey, type IndexedLock, type SessionRef } from './lock-index.ts';
-import { keyOfName } from './mirror.ts';
-import { lockRef } from './report.ts';
+import { mapSome } from '../../../util/map-some.ts';
+import { FORMAT_VERSION, type Entry } from '../../../protocol/entry.ts';
+import { lockDelayOf } from '../../../protocol/lock-delay.ts';
+import { parseRecord } from '../../../protocol/record.ts';
+import { foundBy } from '../../../kube/status-error.ts';
+import { settleLock } from '../../../admin/repair/revoke.ts';
+import { briefly, type Context } from '../../context.ts';
+import type { Proof } from '../../proofs/death.ts';
+import { sessionKey, type IndexedLock, type SessionRef } from '../../cache/lock-store.ts';
+import { keyOfName } from '../../cache/store.ts';
+import { lockRef } from '../../events/report.ts';
 
 /** Dead sessions to remember. The locks of a forgotten one are left to their waiters. */
 const MOST_REMEMBERED = 5_000;

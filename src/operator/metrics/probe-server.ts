@@ -1,6 +1,6 @@
 import type { AddressInfo } from 'node:net';
 import type { Registry } from 'prom-client';
-import { builtins } from '../util/builtins.ts';
+import { builtins } from '../../util/builtins.ts';
 
 interface Probes {
   readonly port: number;

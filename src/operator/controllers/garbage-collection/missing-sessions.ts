@@ -1,7 +1,7 @@
-import { isMissing } from '../kube/outcome.ts';
-import { lockDelayOf } from '../protocol/lock-delay.ts';
-import type { Context } from './context.ts';
-import { sessionKey, sessionOf, type IndexedLock, type SessionRef } from './lock-index.ts';
+import { isMissing } from '../../../kube/outcome.ts';
+import { lockDelayOf } from '../../../protocol/lock-delay.ts';
+import type { Context } from '../../context.ts';
+import { sessionKey, sessionOf, type IndexedLock, type SessionRef } from '../../cache/lock-store.ts';
 
 const REMEMBERED_MS = 86_400_000;
 

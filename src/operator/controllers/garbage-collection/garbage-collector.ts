@@ -1,16 +1,16 @@
-import { isAborted } from '../util/abort.ts';
-import { pause } from '../util/clock.ts';
-import { ROLE_LABEL, type Lease } from '../protocol/lease.ts';
-import { heartbeat, isBlank, isSession, renewedAtServer } from '../protocol/session-lease.ts';
-import { collectLeases, listError } from '../kube/lease/lease-list.ts';
-import { bury, revoke } from '../admin/repair/revoke.ts';
-import { readSession } from '../session/session-state.ts';
-import { briefly, type Context } from './context.ts';
-import { endOfSession, mayRunIn } from './death.ts';
-import { sessionKey, type SessionRef } from './lock-index.ts';
+import { isAborted } from '../../../util/abort.ts';
+import { pause } from '../../../util/clock.ts';
+import { ROLE_LABEL, type Lease } from '../../../protocol/lease.ts';
+import { heartbeat, isBlank, isSession, renewedAtServer } from '../../../protocol/session-lease.ts';
+import { collectLeases, listError } from '../../../kube/lease/lease-list.ts';
+import { bury, revoke } from '../../../admin/repair/revoke.ts';
+import { readSession } from '../../../session/session-state.ts';
+import { briefly, type Context } from '../../context.ts';
+import { endOfSession, mayRunIn } from '../../proofs/death.ts';
+import { sessionKey, type SessionRef } from '../../cache/lock-store.ts';
 import { MissingSessions } from './missing-sessions.ts';
 import { Orphans } from './orphans.ts';
-import type { Reclaimer, Suspect } from './reclaim.ts';
+import type { Reclaimer, Suspect } from '../sessions/session-controller.ts';
 
 const EVERY_MS = 300_000;
 const AFTER_FAILURE_MS = 10_000;

@@ -1,18 +1,18 @@
-import { isAborted } from '../util/abort.ts';
-import { isFree, released } from '../protocol/election-lease.ts';
+import { isAborted } from '../../../util/abort.ts';
+import { isFree, released } from '../../../protocol/election-lease.ts';
 import {
   CONTAINER_ANNOTATION,
   ENABLED,
   microTime,
   ROLE_LABEL,
   type Lease,
-} from '../protocol/lease.ts';
-import { collect } from '../kube/informer/collection.ts';
-import { compareAndSwap } from '../kube/lease/compare-and-swap.ts';
-import { isMissing } from '../kube/outcome.ts';
-import { Backlog, RateLimit } from './queues.ts';
-import { bodyOf, briefly, listLeases, type Context } from './context.ts';
-import { holdersOf, type KnownPods } from './holder.ts';
+} from '../../../protocol/lease.ts';
+import { collect } from '../../../kube/informer/collection.ts';
+import { compareAndSwap } from '../../../kube/lease/compare-and-swap.ts';
+import { isMissing } from '../../../kube/outcome.ts';
+import { Backlog, RateLimit } from '../../work-queue.ts';
+import { bodyOf, briefly, listLeases, type Context } from '../../context.ts';
+import { holdersOf, type KnownPods } from '../../proofs/holder-identity.ts';
 import {
   endSince,
   exceptOneRenewal,
@@ -20,10 +20,10 @@ import {
   timeToRenew,
   type ContainerEnd,
   type Judgement,
-} from './death.ts';
-import { observedPod, type ObservedPod } from './observed-pod.ts';
-import { doubtAbout } from './report.ts';
-import { renewedAtServer } from '../protocol/session-lease.ts';
+} from '../../proofs/death.ts';
+import { observedPod, type ObservedPod } from '../../cache/observed-pod.ts';
+import { doubtAbout } from '../../events/report.ts';
+import { renewedAtServer } from '../../../protocol/session-lease.ts';
 
 const PACE = { burst: 100, perSecond: 100 };
 

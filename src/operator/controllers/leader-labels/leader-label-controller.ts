@@ -1,21 +1,21 @@
-import { leaderLabelValue } from '../protocol/lease-name.ts';
-import { CollectionWatch } from '../kube/informer/collection-watch.ts';
-import { collectionPath, listError } from '../kube/lease/lease-list.ts';
-import { asLease } from '../kube/lease/lease-shape.ts';
-import { isConflict, isMissing } from '../kube/outcome.ts';
-import { errorOf } from '../kube/status-error.ts';
-import { Backlog } from './queues.ts';
-import { bodyOf, type Context } from './context.ts';
+import { leaderLabelValue } from '../../../protocol/lease-name.ts';
+import { CollectionWatch } from '../../../kube/informer/collection-watch.ts';
+import { collectionPath, listError } from '../../../kube/lease/lease-list.ts';
+import { asLease } from '../../../kube/lease/lease-shape.ts';
+import { isConflict, isMissing } from '../../../kube/outcome.ts';
+import { errorOf } from '../../../kube/status-error.ts';
+import { Backlog } from '../../work-queue.ts';
+import { bodyOf, type Context } from '../../context.ts';
 import { haveMoved } from './moved-endpoints.ts';
-import { LED_ELECTIONS, LedElections } from './led-elections.ts';
+import { LED_ELECTIONS, LedElections } from './election-store.ts';
 import {
   DELETION_COST,
   LABELLER,
   LEADER_LABEL,
   observedPod,
   type ObservedPod,
-} from './observed-pod.ts';
-import { holdersOf, type KnownPods } from './holder.ts';
+} from '../../cache/observed-pod.ts';
+import { holdersOf, type KnownPods } from '../../proofs/holder-identity.ts';
 
 /** Endpoints change within tens of milliseconds, or when the new leader becomes ready. */
 const FIRST_POLL_MS = 50;

@@ -1,5 +1,5 @@
-import { isObject } from '../util/json-fields.ts';
-import { CONTAINER_ANNOTATION } from '../protocol/lease.ts';
+import { isObject } from '../../util/json-fields.ts';
+import { CONTAINER_ANNOTATION } from '../../protocol/lease.ts';
 
 /** Names the election that a Pod leads. The operator writes it. */
 export const LEADER_LABEL = 'leasehold.dev/leader';

@@ -1,11 +1,11 @@
-import { POD_UID_LABEL, ROLE_LABEL, type Lease } from '../protocol/lease.ts';
-import { revokeIf } from '../admin/repair/revoke.ts';
-import { exceptOneRenewal, verdictOn, type Proof } from './death.ts';
-import { Backlog, ReclaimQueue } from './queues.ts';
-import { briefly, listLeases, type Context } from './context.ts';
-import type { ObservedPod } from './observed-pod.ts';
-import type { SessionRef } from './lock-index.ts';
-import { doubtAbout } from './report.ts';
+import { POD_UID_LABEL, ROLE_LABEL, type Lease } from '../../../protocol/lease.ts';
+import { revokeIf } from '../../../admin/repair/revoke.ts';
+import { exceptOneRenewal, verdictOn, type Proof } from '../../proofs/death.ts';
+import { Backlog, ReclaimQueue } from '../../work-queue.ts';
+import { briefly, listLeases, type Context } from '../../context.ts';
+import type { ObservedPod } from '../../cache/observed-pod.ts';
+import type { SessionRef } from '../../cache/lock-store.ts';
+import { doubtAbout } from '../../events/report.ts';
 
 /** Pods in one selector. They use half of the allowed length of a URL. */
 const MOST_PODS_A_LIST = 50;

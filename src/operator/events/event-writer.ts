@@ -1,4 +1,4 @@
-import type { Clock } from '../util/clock.ts';
+import type { Clock } from '../../util/clock.ts';
 import {
   newEventName,
   repeatEvent,
@@ -6,14 +6,14 @@ import {
   type EventSubject,
   type Notice,
   type WrittenEvent,
-} from '../kube/kubernetes-events.ts';
-import { isMissing, type Outcome } from '../kube/outcome.ts';
-import type { Requests } from '../kube/transport/transport.ts';
-import { RateLimit } from './queues.ts';
+} from '../../kube/kubernetes-events.ts';
+import { isMissing, type Outcome } from '../../kube/outcome.ts';
+import type { Requests } from '../../kube/transport/transport.ts';
+import { RateLimit } from '../work-queue.ts';
 import type { LockRef, PodRef, Report, StuckBehind } from './report.ts';
-import { LEASE_API_VERSION } from '../protocol/lease.ts';
-import { REVOKER } from '../kube/lease/lease-api.ts';
-import type { ContainerEnd } from './death.ts';
+import { LEASE_API_VERSION } from '../../protocol/lease.ts';
+import { REVOKER } from '../../kube/lease/lease-api.ts';
+import type { ContainerEnd } from '../proofs/death.ts';
 
 /** Events that may wait to be written. Further ones are dropped. */
 const MOST_WAITING = 2_000;

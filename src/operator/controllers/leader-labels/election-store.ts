@@ -1,15 +1,15 @@
-import { statedDuration } from '../protocol/election-lease.ts';
+import { statedDuration } from '../../../protocol/election-lease.ts';
 import {
   ENABLED,
   HOLDER_PRINCIPAL_ANNOTATION,
   LEADER_LABEL_LABEL,
   ROLE_LABEL,
   type Lease,
-} from '../protocol/lease.ts';
-import { isMissing } from '../kube/outcome.ts';
-import { Backlog } from './queues.ts';
-import type { Context } from './context.ts';
-import { Mirror, keyOfName } from './mirror.ts';
+} from '../../../protocol/lease.ts';
+import { isMissing } from '../../../kube/outcome.ts';
+import { Backlog } from '../../work-queue.ts';
+import type { Context } from '../../context.ts';
+import { Mirror, keyOfName } from '../../cache/store.ts';
 
 /** Selects the elections whose leaders' Pods are labelled. Sessions and locks never match. */
 export const LED_ELECTIONS = `${LEADER_LABEL_LABEL}=${ENABLED},!${ROLE_LABEL}`;

@@ -1,6 +1,6 @@
-import { CONTAINER_ANNOTATION, type Lease } from '../protocol/lease.ts';
-import { heartbeat, isBlank, isSession, renewedAtServer } from '../protocol/session-lease.ts';
-import type { ObservedContainer, ObservedPod, Termination } from './observed-pod.ts';
+import { CONTAINER_ANNOTATION, type Lease } from '../../protocol/lease.ts';
+import { heartbeat, isBlank, isSession, renewedAtServer } from '../../protocol/session-lease.ts';
+import type { ObservedContainer, ObservedPod, Termination } from '../cache/observed-pod.ts';
 
 /** The end of a container, as the kubelet reports it. */
 export interface ContainerEnd {

@@ -1,6 +1,6 @@
-import { parseVersion } from '../protocol/lease.ts';
-import type { KnownPods } from './holder.ts';
-import { Mirror } from './mirror.ts';
+import { parseVersion } from '../../protocol/lease.ts';
+import type { KnownPods } from '../proofs/holder-identity.ts';
+import { Mirror } from './store.ts';
 import { withReports, type ObservedPod } from './observed-pod.ts';
 
 /** Deleted Pods to remember, of each kind. The next leader may need their proof. */

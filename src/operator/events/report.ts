@@ -1,11 +1,11 @@
-import type { Entry } from '../protocol/entry.ts';
-import type { Lease } from '../protocol/lease.ts';
-import type { ContainerEnd, Doubt, Proof } from './death.ts';
-import type { IndexedLock, SessionRef } from './lock-index.ts';
-import type { TermEnd } from './term-reclaim.ts';
-import type { Clock } from '../util/clock.ts';
-import { textOf } from '../util/errors.ts';
-import type { EventLogger } from '../client/log.ts';
+import type { Entry } from '../../protocol/entry.ts';
+import type { Lease } from '../../protocol/lease.ts';
+import type { ContainerEnd, Doubt, Proof } from '../proofs/death.ts';
+import type { IndexedLock, SessionRef } from '../cache/lock-store.ts';
+import type { TermEnd } from '../controllers/terms/term-controller.ts';
+import type { Clock } from '../../util/clock.ts';
+import { textOf } from '../../util/errors.ts';
+import type { EventLogger } from '../../client/log.ts';
 
 export interface PodRef {
   readonly name: string;

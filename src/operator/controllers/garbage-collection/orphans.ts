@@ -1,6 +1,6 @@
-import { ROLE_LABEL, type Lease } from '../protocol/lease.ts';
-import { renewedAtServer } from '../protocol/session-lease.ts';
-import { listLeases, type Context } from './context.ts';
+import { ROLE_LABEL, type Lease } from '../../../protocol/lease.ts';
+import { renewedAtServer } from '../../../protocol/session-lease.ts';
+import { listLeases, type Context } from '../../context.ts';
 
 const SILENT_MS = 3_600_000;
 const SILENT_DURATIONS = 10;

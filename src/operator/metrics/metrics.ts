@@ -1,8 +1,8 @@
 import { collectDefaultMetrics, Counter, Gauge, Histogram, Registry } from 'prom-client';
-import type { Clock } from '../util/clock.ts';
-import type { Operator } from './operator.ts';
-import type { Report } from './report.ts';
-import { worstTroubles, type IndexedLock } from './lock-index.ts';
+import type { Clock } from '../../util/clock.ts';
+import type { Operator } from '../manager.ts';
+import type { Report } from '../events/report.ts';
+import { worstTroubles, type IndexedLock } from '../cache/lock-store.ts';
 
 /** Seconds: from a handover within milliseconds to a lock that is held for a day. */
 const LONG = [0.01, 0.1, 1, 10, 60, 600, 3_600, 86_400];
