@@ -1,5 +1,4 @@
-import type { Clock, Random } from '../util/clock.ts';
-import type { Lease } from '../protocol/lease.ts';
+import type { Workshop } from '../kube/lease/compare-and-swap.ts';
 import type { LeaseApi } from '../kube/lease/lease-api.ts';
 import {
   collectLeases,
@@ -8,36 +7,39 @@ import {
   type ListScope,
 } from '../kube/lease/lease-list.ts';
 import type { Outcome } from '../kube/outcome.ts';
+import { guardSaysWait } from '../kube/principal.ts';
 import { errorOf } from '../kube/status-error.ts';
 import type { Requests } from '../kube/transport/transport.ts';
-import type { LockIndex, StuckQueues, Turnover } from './cache/lock-store.ts';
-import type { PodIndex } from './cache/pod-store.ts';
-import type { Reporter } from './events/report.ts';
+import type { Lease } from '../protocol/lease.ts';
+import type { Clock, Random } from '../util/clock.ts';
+import type { HolderChanges } from './cache/holder-changes.ts';
+import type { LockStore } from './cache/lock-store.ts';
+import type { PodStore } from './cache/pod-store.ts';
+import type { StuckQueues } from './cache/stuck-queues.ts';
 import type { Settler } from './controllers/locks/settler.ts';
-import { guardSaysWait } from '../kube/principal.ts';
-import type { Workshop } from '../kube/lease/compare-and-swap.ts';
+import type { Reporter } from './events/report.ts';
 
-/** What all parts of the operator share. */
+/** The clients, stores and settings that the manager passes to every controller. */
 export interface Context {
   readonly requests: Requests;
   readonly apiOf: (namespace: string) => LeaseApi;
   readonly clock: Clock;
   readonly random: Random;
-  /** The namespaces to watch; one that is undefined stands for all. */
+  /** The namespaces to watch; `[undefined]` means all namespaces. */
   readonly namespaces: readonly (string | undefined)[];
   readonly patterns: readonly RegExp[];
-  readonly pods: PodIndex;
-  readonly index: LockIndex;
-  readonly turnover: Turnover;
+  readonly pods: PodStore;
+  readonly lockStore: LockStore;
+  readonly holderChanges: HolderChanges;
   readonly stuck: StuckQueues;
   readonly settler: Settler;
   readonly report: Reporter;
 }
 
 /**
- * The body of an answer. If there is none, it reports the error and returns undefined.
+ * Returns the body of a successful response. Otherwise reports the error and returns undefined.
  *
- * @param what - completes "cannot" in the report
+ * @param what - the failed action, for the log message "cannot ..."
  */
 export function bodyOf<T>(
   { report }: Pick<Context, 'report'>,
@@ -50,7 +52,7 @@ export function bodyOf<T>(
   return undefined;
 }
 
-/** Lists Leases and keeps of each what `keep` returns. Reports an error like {@link bodyOf}. */
+/** Lists Leases and maps each one with `keep`. Reports errors like {@link bodyOf}. */
 export async function listLeases<Kept>(
   { requests, report }: Context,
   what: string,
@@ -65,21 +67,26 @@ export async function listLeases<Kept>(
   return undefined;
 }
 
-/** If a write fails for longer, the caller tries again later, so that other work does not wait. */
-const PATIENCE_MS = 1_500;
+/** How long a write is retried. After that the caller requeues it, so that it does not block other work. */
+const WRITE_TIMEOUT_MS = 1_500;
 
-/** For writes that give up after a short time, and at once if the guard says "later". */
-export function briefly(api: LeaseApi, clock: Clock): Workshop {
-  const told = async <T>(writing: Promise<Outcome<T>>, name: string): Promise<Outcome<T>> => {
+/**
+ * Returns a compare-and-swap context whose writes time out quickly, and fail at once if the guard says to retry later.
+ */
+export function failFastContext(api: LeaseApi, clock: Clock): Workshop {
+  const failIfDeferred = async <T>(
+    writing: Promise<Outcome<T>>,
+    name: string,
+  ): Promise<Outcome<T>> => {
     const outcome = await writing;
-    const isLater = outcome.kind === 'refused' && guardSaysWait(outcome.message);
-    if (isLater) throw errorOf(outcome, `write Lease ${name}`);
+    const isDeferred = outcome.kind === 'refused' && guardSaysWait(outcome.message);
+    if (isDeferred) throw errorOf(outcome, `write Lease ${name}`);
     return outcome;
   };
-  const brief: LeaseApi = {
+  const failFastApi: LeaseApi = {
     ...api,
-    replace: (lease, limits) => told(api.replace(lease, limits), lease.metadata.name),
-    remove: (lease, limits) => told(api.remove(lease, limits), lease.metadata.name),
+    replace: (lease, limits) => failIfDeferred(api.replace(lease, limits), lease.metadata.name),
+    remove: (lease, limits) => failIfDeferred(api.remove(lease, limits), lease.metadata.name),
   };
-  return { api: brief, clock, patience: PATIENCE_MS };
+  return { api: failFastApi, clock, patience: WRITE_TIMEOUT_MS };
 }

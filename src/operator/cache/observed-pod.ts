@@ -1,22 +1,23 @@
-import { isObject } from '../../util/json-fields.ts';
 import { CONTAINER_ANNOTATION } from '../../protocol/lease.ts';
+import { isObject } from '../../util/json-fields.ts';
 
 /** Names the election that a Pod leads. The operator writes it. */
 export const LEADER_LABEL = 'leasehold.dev/leader';
 /** A ReplicaSet deletes Pods with the lowest cost first. The default is 0. */
 export const DELETION_COST = 'controller.kubernetes.io/pod-deletion-cost';
 /** The field manager of the operator's writes to Pods. */
-export const LABELLER = 'leasehold-operator';
+export const POD_FIELD_MANAGER = 'leasehold-operator';
 
 /** A container run that has ended, as the kubelet reports it. */
 export interface Termination {
   readonly containerID: string;
-  /** By the node's clock, truncated to seconds: milliseconds since the epoch. */
+  /** By the node's clock, truncated to seconds, in milliseconds since the epoch. */
   readonly startedAt: number;
   readonly finishedAt: number;
   /**
-   * When the server stored the first report of this end, by its clock, truncated to seconds: milliseconds since the
-   * epoch. Undefined if the next run had begun by then, or if the operator did not see that report.
+   * When the API server stored the first report of this termination: by its clock, truncated to seconds, in
+   * milliseconds since the epoch. Undefined if the container had already restarted, or if the operator missed that
+   * report.
    */
   readonly reportedAt: number | undefined;
   readonly reason: string;
@@ -27,36 +28,36 @@ export interface ObservedContainer {
   readonly name: string;
   /** Whether it is an init container, which ends before the others start. */
   readonly isInit: boolean;
-  /** Whether the container may run or start: the kubelet has not reported its end. */
+  /** Whether the container may be running or may still start, because the kubelet has not reported its termination. */
   readonly mayRun: boolean;
   /**
-   * When the current run started, by the node's clock: milliseconds since the epoch. 0 if unknown,
-   * infinite between two runs.
+   * When the current run started, by the node's clock, in milliseconds since the epoch. 0 if unknown; Infinity while
+   * the container waits for a restart.
    */
   readonly runsSince: number;
-  /** The runs whose end is proven, latest first. */
+  /** The runs that have provably terminated, latest first. */
   readonly terminations: readonly Termination[];
 }
 
-/** What is kept of a Pod: a few percent of its size. */
+/** The cached fields of a Pod: a few percent of its full size. */
 export interface ObservedPod {
   readonly namespace: string;
   readonly name: string;
   readonly uid: string;
   readonly resourceVersion: string;
-  /** By the server's clock, truncated to seconds: milliseconds since the epoch. */
+  /** By the API server's clock, truncated to seconds, in milliseconds since the epoch. */
   readonly createdAt: number | undefined;
   /** Name of its node; empty before it is scheduled. */
   readonly node: string;
-  /** The hostname in its containers. Undefined for a Pod in the network of its node, which has the node's. */
+  /** The hostname in its containers. Undefined for a Pod with `hostNetwork`, which uses the node's hostname. */
   readonly hostname: string | undefined;
-  /** What its containers have as a hostname with `setHostnameAsFQDN`, up to the domain of the cluster. */
+  /** With `setHostnameAsFQDN`: the fully qualified hostname, without the cluster domain. */
   readonly longHostname: string | undefined;
   /** Name of the container whose process holds Leases, from an annotation of the Pod. */
   readonly holdingContainer: string | undefined;
-  /** The label of a leader. */
+  /** The Pod's leader label, and whether the operator wrote it. */
   readonly leads: { readonly value: string; readonly isOurs: boolean } | undefined;
-  /** Who has set its deletion cost, if anybody. */
+  /** Whether the operator or another client set the Pod's deletion cost. Undefined if it has none. */
   readonly deletionCost: 'ours' | 'of-others' | undefined;
   readonly containers: readonly ObservedContainer[];
 }
@@ -64,11 +65,11 @@ export interface ObservedPod {
 type Json = Readonly<Record<string, unknown>>;
 
 /**
- * The reasons that containerd, CRI-O and Docker report for processes whose end they have seen. Any
- * other reason is a guess and proves nothing: the kubelet writes `ContainerStatusUnknown`,
- * containerd `Unknown` and virtual-kubelet `NotFound` when they have lost track of a container.
+ * The reasons that containerd, CRI-O and Docker report when they have observed the exit of a process. Any other reason
+ * is a guess and proves nothing: the kubelet writes `ContainerStatusUnknown`, containerd `Unknown` and virtual-kubelet
+ * `NotFound` when they have lost track of a container.
  */
-const SEEN: readonly unknown[] = [
+const OBSERVED_EXIT_REASONS: readonly unknown[] = [
   'Completed',
   'Error',
   'OOMKilled',
@@ -76,15 +77,15 @@ const SEEN: readonly unknown[] = [
   'ContainerCannotRun',
   'seccomp killed',
 ];
-const HIGHEST_EXIT_CODE = 255;
-const MOST_HOSTNAME_CHARACTERS = 63;
+const MAX_EXIT_CODE = 255;
+const MAX_HOSTNAME_LENGTH = 63;
 
 /**
- * Reads what a Pod proves about its containers. Returns undefined if the object is not a Pod.
+ * Converts a Pod into its cached form. Returns undefined if the object is not a Pod.
  *
- * The only evidence is a container's `terminated` state, in `state` or `lastState`, with the container's ID and its
- * start and end times. The Pod's phase, reason, conditions and deletion prove nothing: others than the kubelet write
- * them, too, and the kubelet writes them while processes still run.
+ * The only evidence of termination is a container's `terminated` state, in `state` or `lastState`, with the container
+ * ID and the start and end times. The Pod's phase, reason, conditions and deletion prove nothing: other components
+ * write them too, and the kubelet writes them while processes are still running.
  */
 export function observedPod(pod: unknown): ObservedPod | undefined {
   const metadata = at(pod, 'metadata');
@@ -107,7 +108,7 @@ export function observedPod(pod: unknown): ObservedPod | undefined {
         name: containerName,
         isInit,
         mayRun: !known || !hasEnded(at(known, 'state')),
-        runsSince: known ? beginningOfRun(known) : 0,
+        runsSince: known ? startOfRun(known) : 0,
         terminations: known ? terminationsOf(known, writtenAt) : [],
       };
     });
@@ -124,7 +125,7 @@ export function observedPod(pod: unknown): ObservedPod | undefined {
     name,
     uid,
     resourceVersion: text(metadata.resourceVersion),
-    createdAt: moment(metadata.creationTimestamp),
+    createdAt: parseTime(metadata.creationTimestamp),
     node: text(spec.nodeName),
     hostname,
     longHostname: longHostnameOf(hostname, namespace, spec),
@@ -142,7 +143,7 @@ export function observedPod(pod: unknown): ObservedPod | undefined {
 function hostnameOf(name: string, spec: Json): string | undefined {
   if (spec.hostNetwork === true) return undefined;
   const chosen = text(spec.hostnameOverride) || text(spec.hostname);
-  return chosen || name.slice(0, MOST_HOSTNAME_CHARACTERS).replace(/[-.]+$/, '');
+  return chosen || name.slice(0, MAX_HOSTNAME_LENGTH).replace(/[-.]+$/, '');
 }
 
 function longHostnameOf(
@@ -155,15 +156,15 @@ function longHostnameOf(
 }
 
 /**
- * Returns the Pod with `reportedAt` only for those ends whose first report the operator saw.
+ * Returns the Pod with `reportedAt` set only for terminations whose first report the operator observed.
  *
- * @param before - the Pod as it was known
- * @param isHeard - whether no state since `before` can have been missed
+ * @param before - the previously cached state of the Pod
+ * @param isObserved - whether the watch has delivered every state since `before`
  */
-export function withReports(
+export function withReportTimes(
   pod: ObservedPod,
   before: ObservedPod | undefined,
-  isHeard: boolean,
+  isObserved: boolean,
 ): ObservedPod {
   const known = new Map(
     before?.containers
@@ -172,7 +173,7 @@ export function withReports(
   );
   const reportOf = ({ containerID, reportedAt }: Termination): number | undefined => {
     if (known.has(containerID)) return known.get(containerID);
-    return isHeard && before ? reportedAt : undefined;
+    return isObserved && before ? reportedAt : undefined;
   };
   const containers = pod.containers.map((container) => ({
     ...container,
@@ -189,20 +190,20 @@ function deletionCostOf(metadata: Json): ObservedPod['deletionCost'] {
 function isWrittenByUs(metadata: Json, kind: 'f:labels' | 'f:annotations', name: string): boolean {
   return list(metadata.managedFields).some(({ manager, fieldsV1 }) => {
     const fields = at(at(at({ fieldsV1 }, 'fieldsV1'), 'f:metadata'), kind);
-    return manager === LABELLER && `f:${name}` in fields;
+    return manager === POD_FIELD_MANAGER && `f:${name}` in fields;
   });
 }
 
 const STATUSES = ['f:containerStatuses', 'f:initContainerStatuses', 'f:ephemeralContainerStatuses'];
 
-/** When the server last stored the states of containers, by its clock. */
+/** When the API server last stored the container statuses, by its clock. */
 function statusWrittenAt(metadata: Json): number | undefined {
   const times = list(metadata.managedFields)
     .filter(({ fieldsV1 }) => {
       const status = at(at({ fieldsV1 }, 'fieldsV1'), 'f:status');
       return STATUSES.some((field) => field in status);
     })
-    .map(({ time }) => moment(time))
+    .map(({ time }) => parseTime(time))
     .filter((time) => time !== undefined);
   return times.length === 0 ? undefined : Math.max(...times);
 }
@@ -213,43 +214,47 @@ function terminationsOf(status: Json, writtenAt: number | undefined): Terminatio
     termination(at(state, 'terminated'), writtenAt),
     termination(at(at(status, 'lastState'), 'terminated'), undefined),
   ].filter((one) => one !== undefined);
-  // A container that runs has not ended.
+  // The status reports the same container as both running and terminated, so it proves nothing.
   const running = state.running === undefined ? undefined : at(state, 'running');
   if (running && found.some(({ containerID }) => containerID === text(status.containerID)))
     return [];
   // A run starts after the previous one has ended. If the times say otherwise, the node's clock was
   // set back, and its times cannot be compared.
   const latest = running ?? at(state, 'terminated');
-  const began = moment(latest.startedAt);
+  const began = parseTime(latest.startedAt);
   const earlier = found.filter(({ containerID }) => containerID !== latest.containerID);
   if (running && began === undefined) return [];
   if (began !== undefined && earlier.some(({ finishedAt }) => finishedAt > began)) return [];
   return found.toSorted((a, b) => b.finishedAt - a.finishedAt);
 }
 
-function beginningOfRun(status: Json): number {
+function startOfRun(status: Json): number {
   const state = at(status, 'state');
   const isWaiting = state.running === undefined && state.terminated === undefined;
   if (isWaiting && hasEnded(at(status, 'lastState'))) return Infinity;
-  return moment(at(state, 'running').startedAt) ?? 0;
+  return parseTime(at(state, 'running').startedAt) ?? 0;
 }
 
 function hasEnded(state: Json): boolean {
   const terminated = at(state, 'terminated');
-  return text(terminated.containerID) !== '' && isSeen(terminated);
+  return text(terminated.containerID) !== '' && isObservedExit(terminated);
 }
 
-/** Whether the runtime has seen the end. If not, CRI-O reports `Error` with exit code -1. */
-function isSeen({ reason, exitCode }: Json): boolean {
-  return SEEN.includes(reason) && Number(exitCode) >= 0 && Number(exitCode) <= HIGHEST_EXIT_CODE;
+/** Whether the container runtime observed the exit. If it did not, CRI-O reports `Error` with exit code -1. */
+function isObservedExit({ reason, exitCode }: Json): boolean {
+  return (
+    OBSERVED_EXIT_REASONS.includes(reason) &&
+    Number(exitCode) >= 0 &&
+    Number(exitCode) <= MAX_EXIT_CODE
+  );
 }
 
 function termination(terminated: Json, reportedAt: number | undefined): Termination | undefined {
   const containerID = text(terminated.containerID);
-  const startedAt = moment(terminated.startedAt);
-  const finishedAt = moment(terminated.finishedAt);
+  const startedAt = parseTime(terminated.startedAt);
+  const finishedAt = parseTime(terminated.finishedAt);
   const reason = text(terminated.reason);
-  if (containerID === '' || !isSeen(terminated)) return undefined;
+  if (containerID === '' || !isObservedExit(terminated)) return undefined;
   if (startedAt === undefined || finishedAt === undefined || startedAt > finishedAt) {
     return undefined;
   }
@@ -258,7 +263,7 @@ function termination(terminated: Json, reportedAt: number | undefined): Terminat
 }
 
 /** Undefined for a zero time of Go or Unix, which means that the time is unknown. */
-function moment(value: unknown): number | undefined {
+function parseTime(value: unknown): number | undefined {
   const time = typeof value === 'string' ? Date.parse(value) : Number.NaN;
   return Number.isNaN(time) || time <= 0 ? undefined : time;
 }

@@ -1,22 +1,25 @@
 import { parseVersion } from '../../protocol/lease.ts';
 import type { KnownPods } from '../proofs/holder-identity.ts';
-import { Mirror } from './store.ts';
-import { withReports, type ObservedPod } from './observed-pod.ts';
+import { withReportTimes, type ObservedPod } from './observed-pod.ts';
+import { Store } from './store.ts';
 
-/** Deleted Pods to remember, of each kind. The next leader may need their proof. */
-const MOST_DEPARTED = 1_000;
 /**
- * Further deleted Pods of which only the names are remembered. Their processes may still hold
- * Leases, which are then left alone.
+ * How many terminated, and how many possibly running, deleted Pods to remember. The next leader may need them as
+ * evidence.
  */
-const MOST_NAMES = 10_000;
+const MAX_DELETED_PODS = 1_000;
+/**
+ * How many older deleted Pods to remember by name only. Their processes may still hold Leases, which the operator must
+ * not release.
+ */
+const MAX_DELETED_NAMES = 10_000;
 
-/** The Pods as a watch reports them, and what was known of deleted ones. */
-export class PodIndex extends Mirror<ObservedPod> {
-  readonly #departed = new Map<string, ObservedPod>();
+/** The cached Pods, and the last known state of deleted Pods. */
+export class PodStore extends Store<ObservedPod> {
+  readonly #terminated = new Map<string, ObservedPod>();
   /** Deleted Pods whose processes may still run, as not all of their containers are known to have ended. */
-  readonly #vanished = new Map<string, ObservedPod>();
-  /** Pods dropped from {@link #vanished}, without their containers: the oldest one of each name. */
+  readonly #maybeRunning = new Map<string, ObservedPod>();
+  /** Pods evicted from {@link #maybeRunning}, without their containers. Only the oldest Pod of each name is kept. */
   readonly #names = new Map<string, ObservedPod>();
 
   constructor() {
@@ -26,42 +29,43 @@ export class PodIndex extends Mirror<ObservedPod> {
     });
   }
 
-  /** Calls the listener when another container of a Pod has ended, until the signal aborts. */
-  onEnd(listener: (pod: ObservedPod) => void, signal: AbortSignal): void {
+  /** Calls the listener whenever a Pod reports a new container termination, until the signal aborts. */
+  onTermination(listener: (pod: ObservedPod) => void, signal: AbortSignal): void {
     this.subscribe((before, after) => {
-      const known = endsOf(before);
-      if (after && endsOf(after).some((end) => !known.includes(end))) listener(after);
+      const known = terminatedContainerIds(before);
+      if (after && terminatedContainerIds(after).some((end) => !known.includes(end)))
+        listener(after);
     }, signal);
   }
 
-  /** The Pod as it is, or as it was before its deletion. */
+  /** Returns the current state of the Pod, or its last state if it was deleted. */
   find(uid: string): ObservedPod | undefined {
-    return this.get(uid) ?? this.#departed.get(uid) ?? this.#vanished.get(uid);
+    return this.get(uid) ?? this.#terminated.get(uid) ?? this.#maybeRunning.get(uid);
   }
 
-  /** Namespaces with a Pod of which a container has ended. */
-  namespacesOfEnded(): Set<string> {
-    const pods = [...this.all(), ...this.#departed.values(), ...this.#vanished.values()];
-    const ended = pods.filter((pod) => endsOf(pod).length > 0);
+  /** Returns the namespaces that have a Pod with a terminated container. */
+  namespacesWithTerminations(): Set<string> {
+    const pods = [...this.all(), ...this.#terminated.values(), ...this.#maybeRunning.values()];
+    const ended = pods.filter((pod) => terminatedContainerIds(pod).length > 0);
     return new Set(ended.map(({ namespace }) => namespace));
   }
 
   /**
-   * What is needed to find the Pod that an identity belongs to.
+   * Returns the data needed to map a holder identity to its Pod.
    *
-   * @param listed - the Pods of the namespace as just read, if the watch may be behind
+   * @param listed - a fresh LIST of the namespace's Pods, for callers that cannot accept a stale cache
    */
   known(namespace: string, listed?: readonly ObservedPod[]): KnownPods {
     const isWithin = (pod: ObservedPod): boolean => pod.namespace === namespace;
     const watched = [...this.all()];
     const present = listed
-      ? listed.map((pod) => withReports(pod, this.find(pod.uid), false))
+      ? listed.map((pod) => withReportTimes(pod, this.find(pod.uid), false))
       : watched.filter(isWithin);
     const uids = new Set(present.map(({ uid }) => uid));
-    const departed = [this.#departed, this.#vanished, this.#names].flatMap((pods) => [
+    const deletedPods = [this.#terminated, this.#maybeRunning, this.#names].flatMap((pods) => [
       ...pods.values(),
     ]);
-    const gone = [...watched, ...departed].filter((pod) => isWithin(pod) && !uids.has(pod.uid));
+    const gone = [...watched, ...deletedPods].filter((pod) => isWithin(pod) && !uids.has(pod.uid));
     return {
       pods: [...present, ...gone],
       elsewhere: watched.filter((pod) => !isWithin(pod)),
@@ -70,69 +74,72 @@ export class PodIndex extends Mirror<ObservedPod> {
     };
   }
 
-  /** Searches all Pods, so call it rarely. */
-  named(namespace: string, name: string): ObservedPod | undefined {
+  /** Finds a Pod by name. This is a linear search, so call it rarely. */
+  findByName(namespace: string, name: string): ObservedPod | undefined {
     for (const pod of this.all()) {
       if (pod.name === name && pod.namespace === namespace) return pod;
     }
     return undefined;
   }
 
-  override written(pod: ObservedPod, isAfterGap = false): void {
-    super.written(withReports(pod, this.get(pod.uid), !isAfterGap), isAfterGap);
+  override update(pod: ObservedPod, isAfterGap = false): void {
+    super.update(withReportTimes(pod, this.get(pod.uid), !isAfterGap), isAfterGap);
   }
 
-  /** Takes the answer to a write, unless the watch has already reported a newer state. */
-  answered(pod: ObservedPod): void {
+  /** Caches the response to a write, unless the watch has already delivered a newer state. */
+  updateFromResponse(pod: ObservedPod): void {
     const known = this.get(pod.uid);
     if (known && parseVersion(known.resourceVersion) < parseVersion(pod.resourceVersion)) {
-      this.written(pod, true);
+      this.update(pod, true);
     }
   }
 
-  /** @param last - the Pod's last state, which may be the first one to report an end */
-  override deleted(last: ObservedPod): void {
-    this.written(last, true);
-    super.deleted(last);
+  /** @param last - the Pod's final state, which may be the first to report a termination */
+  override delete(last: ObservedPod): void {
+    this.update(last, true);
+    super.delete(last);
   }
 
   #remember(pod: ObservedPod): void {
-    if (!mayLive(pod)) remember(this.#departed, pod.uid, pod, MOST_DEPARTED);
-    // A Pod that was never on a node has never run.
-    else if (pod.node !== '') this.#vanish(pod);
+    if (!mayLive(pod)) remember(this.#terminated, pod.uid, pod, MAX_DELETED_PODS);
+    // A Pod that was never scheduled has never run.
+    else if (pod.node !== '') this.#rememberMaybeRunning(pod);
   }
 
-  #vanish(pod: ObservedPod): void {
-    const oldest = remember(this.#vanished, pod.uid, pod, MOST_DEPARTED);
+  #rememberMaybeRunning(pod: ObservedPod): void {
+    const oldest = remember(this.#maybeRunning, pod.uid, pod, MAX_DELETED_PODS);
     if (!oldest) return;
     const key = [oldest.namespace, oldest.name, oldest.hostname].join('/');
-    // Keep the oldest Pod of each name: it may hold whatever later ones may hold.
+    // Keep the oldest Pod of each name: any Lease that a later Pod could hold could also be held by the oldest.
     if (this.#names.has(key)) return;
-    remember(this.#names, key, { ...oldest, containers: [] }, MOST_NAMES);
+    remember(this.#names, key, { ...oldest, containers: [] }, MAX_DELETED_NAMES);
   }
 }
 
-/** @returns the oldest entry if it had to be removed */
+/** @returns the oldest entry, if it was evicted to stay within the limit */
 function remember(
   gone: Map<string, ObservedPod>,
   key: string,
   pod: ObservedPod,
-  most: number,
+  limit: number,
 ): ObservedPod | undefined {
   gone.set(key, pod);
-  if (gone.size <= most) return undefined;
+  if (gone.size <= limit) return undefined;
   const [[oldestKey, oldest] = ['', undefined]] = gone;
   gone.delete(oldestKey);
   return oldest;
 }
 
-/** A restarted container reports the end of its last run while it runs. */
+/**
+ * Whether a process of the Pod may be running. A termination is not enough: a restarted container still reports its
+ * last one.
+ */
 function mayLive(pod: ObservedPod): boolean {
   const isRunning = pod.containers.some(({ isInit, mayRun }) => !isInit && mayRun);
-  return isRunning || endsOf(pod).length === 0;
+  return isRunning || terminatedContainerIds(pod).length === 0;
 }
 
-function endsOf(pod: ObservedPod | undefined): readonly string[] {
+function terminatedContainerIds(pod: ObservedPod | undefined): readonly string[] {
   const terminations = pod?.containers.flatMap((container) => container.terminations) ?? [];
   return terminations.map(({ containerID }) => containerID);
 }

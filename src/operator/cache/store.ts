@@ -1,4 +1,4 @@
-export interface Named {
+export interface NamespacedName {
   readonly namespace: string;
   readonly name: string;
 }
@@ -7,22 +7,22 @@ export interface Named {
 type ChangeListener<Item> = (
   before: Item | undefined,
   after: Item | undefined,
-  /** Whether changes in between may have been missed. */
+  /** Whether the watch may have missed changes between `before` and `after`. */
   isAfterGap: boolean,
 ) => void;
 
-/** The objects of a collection, as a watch reports them. */
-export class Mirror<Item extends Named> {
+/** An in-memory copy of a collection, kept up to date by an informer. Notifies subscribers of every change. */
+export class Store<Item extends NamespacedName> {
   readonly #keyOf: (item: Item) => string;
   readonly #items = new Map<string, Item>();
   readonly #listeners = new Set<ChangeListener<Item>>();
 
-  /** @param keyOf - by default, an object that was created again counts as the same */
+  /** @param keyOf - defaults to namespace and name, so a recreated object counts as the same object */
   constructor(keyOf: (item: Item) => string = keyOfName) {
     this.#keyOf = keyOf;
   }
 
-  /** Calls the listener for every change until the signal aborts. After a new list these are the differences. */
+  /** Calls the listener for every change until the signal aborts. After a relist, it receives the differences. */
   subscribe(listener: ChangeListener<Item>, signal?: AbortSignal): void {
     if (signal?.aborted) return;
     this.#listeners.add(listener);
@@ -42,34 +42,34 @@ export class Mirror<Item extends Named> {
   }
 
   /** Replaces all objects of a namespace, or of all namespaces if undefined. */
-  listed(items: readonly Item[], namespace: string | undefined): void {
+  replace(items: readonly Item[], namespace: string | undefined): void {
     const present = new Set(items.map(this.#keyOf));
-    for (const item of items) this.written(item, true);
+    for (const item of items) this.update(item, true);
     for (const [key, item] of this.#items) {
       const isListed = namespace === undefined || item.namespace === namespace;
-      if (isListed && !present.has(key)) this.deleted(item, true);
+      if (isListed && !present.has(key)) this.delete(item, true);
     }
   }
 
-  /** Call it for every state that the watch reports, in order. */
-  written(item: Item, isAfterGap = false): void {
+  /** Adds or updates an object. Must be called for every watch event, in order. */
+  update(item: Item, isAfterGap = false): void {
     const key = this.#keyOf(item);
     const before = this.#items.get(key);
     this.#items.set(key, item);
     for (const listener of this.#listeners) listener(before, item, isAfterGap);
   }
 
-  deleted(item: Item, isAfterGap = false): void {
-    this.forget(this.#keyOf(item), isAfterGap);
+  delete(item: Item, isAfterGap = false): void {
+    this.deleteKey(this.#keyOf(item), isAfterGap);
   }
 
-  forget(key: string, isAfterGap = false): void {
+  deleteKey(key: string, isAfterGap = false): void {
     const before = this.#items.get(key);
     if (!this.#items.delete(key)) return;
     for (const listener of this.#listeners) listener(before, undefined, isAfterGap);
   }
 }
 
-export function keyOfName({ namespace, name }: Named): string {
+export function keyOfName({ namespace, name }: NamespacedName): string {
   return `${namespace}/${name}`;
 }

@@ -1,4 +1,3 @@
-import type { Clock } from '../../util/clock.ts';
 import {
   newEventName,
   repeatEvent,
@@ -7,22 +6,23 @@ import {
   type Notice,
   type WrittenEvent,
 } from '../../kube/kubernetes-events.ts';
+import { REVOKER } from '../../kube/lease/lease-api.ts';
 import { isMissing, type Outcome } from '../../kube/outcome.ts';
 import type { Requests } from '../../kube/transport/transport.ts';
-import { RateLimit } from '../work-queue.ts';
-import type { LockRef, PodRef, Report, StuckBehind } from './report.ts';
 import { LEASE_API_VERSION } from '../../protocol/lease.ts';
-import { REVOKER } from '../../kube/lease/lease-api.ts';
+import type { Clock } from '../../util/clock.ts';
 import type { ContainerEnd } from '../proofs/death.ts';
+import { RateLimiter } from '../rate-limiter.ts';
+import type { LockRef, PodRef, Report, StuckBehind } from './report.ts';
 
-/** Events that may wait to be written. Further ones are dropped. */
-const MOST_WAITING = 2_000;
-/** When so many wait, only warnings are accepted. */
-const MOST_NORMAL = 1_000;
+/** Maximum number of queued Events. Further Events are dropped. */
+const MAX_QUEUED = 2_000;
+/** Once this many Events are queued, only warnings are accepted. */
+const MAX_QUEUED_NORMAL = 1_000;
 /** Events about a failed node are written within seconds, without flooding the API server. */
-const PACE = { burst: 200, perSecond: 50 };
+const RATE = { burst: 200, perSecond: 50 };
 
-/** `dropped`: there were too many Events about this object, or in total. */
+/** Counts an Event. `dropped` means that the limit for its object, or the limit of the queue, was exceeded. */
 type EventCounter = (reason: string, result: 'written' | 'failed' | 'dropped') => void;
 
 /** Writes Events about what the operator does, for `kubectl describe` of the Lease and the Pod. */
@@ -31,10 +31,10 @@ export class EventWriter {
   readonly #clock: Clock;
   readonly #count: EventCounter;
   readonly #series: EventSeries;
-  readonly #rate: RateLimit;
+  readonly #rate: RateLimiter;
   readonly #stopping = new AbortController();
-  #waiting = 0;
-  /** The last write. Each one waits for the one before. */
+  #queued = 0;
+  /** The tail of the promise chain that serializes the writes. */
   #last = Promise.resolve();
 
   constructor(requests: Requests, clock: Clock, count: EventCounter = () => undefined) {
@@ -42,16 +42,16 @@ export class EventWriter {
     this.#clock = clock;
     this.#count = count;
     this.#series = new EventSeries(clock);
-    this.#rate = new RateLimit(clock, PACE);
+    this.#rate = new RateLimiter(clock, RATE);
   }
 
   report(report: Report): void {
     if (this.#stopping.signal.aborted) return;
     for (const { subject, notice } of noticesOf(report)) {
-      const most = notice.type === 'Normal' ? MOST_NORMAL : MOST_WAITING;
-      const admitted = this.#waiting < most ? this.#series.admit(subject, notice) : undefined;
+      const limit = notice.type === 'Normal' ? MAX_QUEUED_NORMAL : MAX_QUEUED;
+      const admitted = this.#queued < limit ? this.#series.admit(subject, notice) : undefined;
       if (admitted) {
-        this.#waiting += 1;
+        this.#queued += 1;
         this.#last = this.#last.then(() => this.#write(subject, admitted));
       } else {
         this.#count(notice.reason, 'dropped');
@@ -66,14 +66,14 @@ export class EventWriter {
 
   async #write(subject: EventSubject, { notice, event }: Admitted): Promise<void> {
     const { signal } = this.#stopping;
-    this.#waiting -= 1;
-    await this.#rate.turn(signal);
+    this.#queued -= 1;
+    await this.#rate.wait(signal);
     if (signal.aborted) return;
     const wall = this.#clock.wall();
     let outcome: Outcome<unknown> | undefined;
     if (event.count > 1) outcome = await repeatEvent(this.#requests, event, notice, wall);
     const isForbidden = outcome?.kind === 'refused' && outcome.status === 403;
-    // The Event is new, may not be updated, was deleted by the API server, or was never written.
+    // Create the Event if it is new, if patching is forbidden, or if it has expired or was never stored.
     if (!outcome || isForbidden || isMissing(outcome)) {
       const written = isForbidden ? undefined : event;
       outcome = await writeEvent(this.#requests, subject, notice, wall, written);
@@ -83,18 +83,18 @@ export class EventWriter {
 }
 
 /**
- * The limits of client-go's Event recorder: 25 Events about one object at once, then one every five
- * minutes. They count for each Event type, so that many grants leave room for a warning.
+ * The limits of client-go's Event recorder: a burst of 25 Events per object, then one every five minutes. They apply to
+ * each Event type separately, so that many grants cannot crowd out a warning.
  */
 const BURST = 25;
 const REFILL_MS = 300_000;
 /** At most 10 different messages about one object in 10 minutes. Further ones share one Event. */
-const MOST_SIMILAR = 10;
+const MAX_SIMILAR = 10;
 const SIMILAR_MS = 600_000;
 /** The API server deletes Events after an hour by default. */
-const FORGOTTEN_MS = 3_600_000;
-/** Objects to remember. For a forgotten object the limits start again. */
-const MOST_OBJECTS = 2_000;
+const EVENT_TTL_MS = 3_600_000;
+/** How many objects to track. The limits of an evicted object are reset. */
+const MAX_OBJECTS = 2_000;
 
 interface Admitted {
   readonly notice: Notice;
@@ -102,11 +102,11 @@ interface Admitted {
   readonly event: WrittenEvent;
 }
 
-/** What was told of one object. */
-interface Told {
+/** The rate limit and recent Events of one object. */
+interface ObjectHistory {
   tokens: number;
   refilledAt: number;
-  /** By reason. */
+  /** The recent distinct messages, keyed by Event reason. */
   readonly similar: Map<string, { readonly since: number; readonly messages: Set<string> }>;
   readonly series: Map<string, { readonly event: WrittenEvent; readonly lastAt: number }>;
 }
@@ -117,73 +117,75 @@ interface Told {
  */
 export class EventSeries {
   readonly #clock: Clock;
-  readonly #objects = new Map<string, Told>();
+  readonly #objects = new Map<string, ObjectHistory>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /** Returns undefined if the object has used up its Events. */
+  /** Applies the limits to an Event. Returns undefined if the object has exceeded its rate limit. */
   admit(subject: EventSubject, notice: Notice): Admitted | undefined {
     const now = this.#clock.now();
     const { kind: of, namespace, name, uid = '' } = subject;
-    const told = this.#toldOf(`${notice.type} ${of} ${namespace}/${name} ${uid}`);
-    const refills = Math.floor((now - told.refilledAt) / REFILL_MS);
-    told.tokens = Math.min(BURST, told.tokens + refills);
-    told.refilledAt += refills * REFILL_MS;
-    if (told.tokens === 0) return undefined;
-    told.tokens -= 1;
+    const history = this.#historyOf(`${notice.type} ${of} ${namespace}/${name} ${uid}`);
+    const refills = Math.floor((now - history.refilledAt) / REFILL_MS);
+    history.tokens = Math.min(BURST, history.tokens + refills);
+    history.refilledAt += refills * REFILL_MS;
+    if (history.tokens === 0) return undefined;
+    history.tokens -= 1;
 
     const kind = notice.reason;
-    let similar = told.similar.get(kind);
+    let similar = history.similar.get(kind);
     if (!similar || now - similar.since > SIMILAR_MS) {
       similar = { since: now, messages: new Set() };
-      told.similar.set(kind, similar);
+      history.similar.set(kind, similar);
     }
     const { messages } = similar;
-    const isMany = messages.size >= MOST_SIMILAR && !messages.has(notice.message);
-    if (!isMany) messages.add(notice.message);
-    const message = isMany ? `(combined from similar events): ${notice.message}` : notice.message;
+    const isCombined = messages.size >= MAX_SIMILAR && !messages.has(notice.message);
+    if (!isCombined) messages.add(notice.message);
+    const message = isCombined
+      ? `(combined from similar events): ${notice.message}`
+      : notice.message;
 
-    const key = isMany ? kind : `${kind} ${notice.message}`;
-    const before = told.series.get(key);
+    const key = isCombined ? kind : `${kind} ${notice.message}`;
+    const before = history.series.get(key);
     const event: WrittenEvent =
-      before && now - before.lastAt <= FORGOTTEN_MS
+      before && now - before.lastAt <= EVENT_TTL_MS
         ? { ...before.event, count: before.event.count + 1 }
         : { namespace, name: newEventName(name), firstAt: this.#clock.wall(), count: 1 };
-    told.series.delete(key);
-    told.series.set(key, { event, lastAt: now });
-    forgetFirst(told.series, BURST);
+    history.series.delete(key);
+    history.series.set(key, { event, lastAt: now });
+    evictOldest(history.series, BURST);
     return { notice: { ...notice, message }, event };
   }
 
-  #toldOf(key: string): Told {
+  #historyOf(key: string): ObjectHistory {
     const fresh = { tokens: BURST, refilledAt: this.#clock.now() };
-    const told = this.#objects.get(key) ?? { ...fresh, similar: new Map(), series: new Map() };
+    const history = this.#objects.get(key) ?? { ...fresh, similar: new Map(), series: new Map() };
     // The map is ordered by last use.
     this.#objects.delete(key);
-    this.#objects.set(key, told);
-    forgetFirst(this.#objects, MOST_OBJECTS);
-    return told;
+    this.#objects.set(key, history);
+    evictOldest(this.#objects, MAX_OBJECTS);
+    return history;
   }
 }
 
-function forgetFirst(map: Map<string, unknown>, most: number): void {
-  if (map.size <= most) return;
+function evictOldest(map: Map<string, unknown>, limit: number): void {
+  if (map.size <= limit) return;
   const [first = ''] = map.keys();
   map.delete(first);
 }
 
 /** An Event, and the object that it is about. */
-interface Telling {
+interface SubjectNotice {
   readonly subject: EventSubject;
   readonly notice: Notice;
 }
 
-type Of<Type extends Report['type']> = Extract<Report, { type: Type }>;
+type ReportOf<Type extends Report['type']> = Extract<Report, { type: Type }>;
 
 /** Converts a report into Events. `docs/operator.md` explains each reason. */
-export function noticesOf(report: Report): Telling[] {
+export function noticesOf(report: Report): SubjectNotice[] {
   switch (report.type) {
     case 'revoked':
       return revoked(report);
@@ -205,7 +207,7 @@ export function noticesOf(report: Report): Telling[] {
 const normal = (reason: string, message: string): Notice => ({ type: 'Normal', reason, message });
 const warning = (reason: string, message: string): Notice => ({ type: 'Warning', reason, message });
 
-function revoked({ session, proof }: Of<'revoked'>): Telling[] {
+function revoked({ session, proof }: ReportOf<'revoked'>): SubjectNotice[] {
   const why = proof ? causeOf(proof) : 'its process did not renew it for its ttl';
   const notice = warning('SessionRevoked', `session ${session.name} was revoked: ${why}`);
   const pod = proof && { name: proof.pod, uid: proof.podUid };
@@ -213,15 +215,21 @@ function revoked({ session, proof }: Of<'revoked'>): Telling[] {
   return [{ subject, notice }, ...aboutPod(session.namespace, pod, notice)];
 }
 
-function settled({ held, holders, session, proof, ...report }: Of<'settled'>): Telling[] {
-  // Nobody lost a lock, or nobody waited for it and it was deleted.
+function settled({
+  held,
+  holders,
+  session,
+  proof,
+  ...report
+}: ReportOf<'settled'>): SubjectNotice[] {
+  // No Event if the dead session only waited, or if the lock had no waiters and was deleted.
   if (!held || holders.length === 0) return [];
   const from = session ? ` from session ${session.name}` : ' from a session that does not exist';
   const why = proof ? `, as ${causeOf(proof)}` : '';
   return [aboutLock(report, normal('Reclaimed', `reclaimed${from}${why}; ${next(holders)}`))];
 }
 
-function acquired({ session, pod, waitedMs, ...report }: Of<'acquired'>): Telling[] {
+function acquired({ session, pod, waitedMs, ...report }: ReportOf<'acquired'>): SubjectNotice[] {
   const wait = `a wait of ${seconds(waitedMs)}`;
   const onPod = normal('LockAcquired', `acquired lock ${report.lock} after ${wait}`);
   return [
@@ -230,12 +238,19 @@ function acquired({ session, pod, waitedMs, ...report }: Of<'acquired'>): Tellin
   ];
 }
 
-function lost({ how, by, session: { name }, pod, holders, ...report }: Of<'lost'>): Telling[] {
+function lost({
+  how,
+  by,
+  session: { name },
+  pod,
+  holders,
+  ...report
+}: ReportOf<'lost'>): SubjectNotice[] {
   const names: Readonly<Record<string, string>> = {
     '': 'somebody who edited or deleted its Lease',
     [REVOKER.repair]: 'leasehold release --force',
   };
-  const whom = names[by] ?? by;
+  const actor = names[by] ?? by;
   const silence = 'was not renewed for its ttl';
   const end = 'as its supervisor reported the end of its process';
   const [onLock, why] = {
@@ -248,8 +263,8 @@ function lost({ how, by, session: { name }, pod, holders, ...report }: Of<'lost'
       'its process has ended',
     ],
     stolen: [
-      warning('Stolen', `taken from session ${name} by ${whom}; ${next(holders)}`),
-      `it was taken away by ${whom}`,
+      warning('Stolen', `taken from session ${name} by ${actor}; ${next(holders)}`),
+      `it was taken away by ${actor}`,
     ],
   }[how] as [Notice, string];
   return [
@@ -268,7 +283,14 @@ const BEHIND: Readonly<Record<StuckBehind, string>> = {
   unreadable: 'as its holder cannot be read: see leasehold doctor',
 };
 
-function stuck({ session, pod, waiting, behind, holder, ...report }: Of<'stuck'>): Telling[] {
+function stuck({
+  session,
+  pod,
+  waiting,
+  behind,
+  holder,
+  ...report
+}: ReportOf<'stuck'>): SubjectNotice[] {
   const others = waiting > 1 ? ` (${String(waiting)} wait)` : '';
   const what = `${holder === undefined ? '' : `behind session ${holder}, `}${BEHIND[behind]}`;
   const message = `the queue does not move: session ${session} is next${others}, ${what}`;
@@ -279,7 +301,12 @@ function stuck({ session, pod, waiting, behind, holder, ...report }: Of<'stuck'>
   ];
 }
 
-function released({ namespace, lease: name, leaseUid: uid, proof }: Of<'released'>): Telling[] {
+function released({
+  namespace,
+  lease: name,
+  leaseUid: uid,
+  proof,
+}: ReportOf<'released'>): SubjectNotice[] {
   const message = `released for its leader ${proof.holder}: ${causeOf(proof)}`;
   const pod = { name: proof.pod, uid: proof.podUid };
   return [
@@ -288,12 +315,15 @@ function released({ namespace, lease: name, leaseUid: uid, proof }: Of<'released
   ];
 }
 
-function aboutLock({ namespace, lock: name, lockUid: uid }: LockRef, notice: Notice): Telling {
+function aboutLock(
+  { namespace, lock: name, lockUid: uid }: LockRef,
+  notice: Notice,
+): SubjectNotice {
   const subject = { apiVersion: LEASE_API_VERSION, kind: 'Lease', namespace, name, uid };
   return { subject, notice };
 }
 
-function aboutPod(namespace: string, pod: PodRef | undefined, notice: Notice): Telling[] {
+function aboutPod(namespace: string, pod: PodRef | undefined, notice: Notice): SubjectNotice[] {
   return pod ? [{ subject: { apiVersion: 'v1', kind: 'Pod', namespace, ...pod }, notice }] : [];
 }
 

@@ -1,12 +1,14 @@
 import { collectDefaultMetrics, Counter, Gauge, Histogram, Registry } from 'prom-client';
 import type { Clock } from '../../util/clock.ts';
-import type { Operator } from '../manager.ts';
+import type { WatchHealth } from '../cache/cache.ts';
+import { worstProblems } from '../cache/cached-job.ts';
+import type { CachedLock } from '../cache/lock-store.ts';
 import type { Report } from '../events/report.ts';
-import { worstTroubles, type IndexedLock } from '../cache/lock-store.ts';
+import type { Operator } from '../manager.ts';
 
-/** Seconds: from a handover within milliseconds to a lock that is held for a day. */
-const LONG = [0.01, 0.1, 1, 10, 60, 600, 3_600, 86_400];
-const SHORT = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 15, 60];
+/** Histogram buckets in seconds: from a handover within milliseconds to a lock that is held for a day. */
+const LONG_BUCKETS = [0.01, 0.1, 1, 10, 60, 600, 3_600, 86_400];
+const SHORT_BUCKETS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 15, 60];
 
 /** How often the event loop's delay is measured. The default of 10 ms would keep an idle process busy. */
 const TICK_MS = 250;
@@ -18,14 +20,14 @@ export class Metrics {
   readonly #waits = this.#histogram(
     'leasehold_lock_wait_seconds',
     'How long processes waited before they got a lock.',
-    LONG,
-    OF_NAMESPACE,
+    LONG_BUCKETS,
+    NAMESPACE_LABELS,
   );
   readonly #holds = this.#histogram(
     'leasehold_lock_hold_seconds',
     'How long locks were held.',
-    LONG,
-    OF_NAMESPACE,
+    LONG_BUCKETS,
+    NAMESPACE_LABELS,
   );
   readonly #reclaims = this.#counter(
     'leasehold_reclaims_total',
@@ -35,12 +37,12 @@ export class Metrics {
   readonly #deathToHolder = this.#histogram(
     'leasehold_death_to_holder_seconds',
     "From the end of a container, by its node's clock, to the next holder, by the operator's clock.",
-    SHORT,
+    SHORT_BUCKETS,
   );
   readonly #reclaimTime = this.#histogram(
     'leasehold_reclaim_seconds',
     'The part of leasehold_death_to_holder_seconds that the operator took, from the proof to the settled lock.',
-    SHORT,
+    SHORT_BUCKETS,
   );
   readonly #lost = this.#counter(
     'leasehold_locks_lost_total',
@@ -95,8 +97,8 @@ export class Metrics {
   }
 
   /**
-   * @param labels - the values of each label that are known in advance. They start at 0, because Prometheus does not see
-   * the first increase of a series that starts at 1.
+   * @param labels - the known values of each label. Their series start at 0, because Prometheus misses the first
+   *   increase of a series that starts at 1.
    */
   #counter(name: string, help: string, labels: Record<string, readonly string[]> = {}): Counter {
     const labelNames = Object.keys(labels);
@@ -139,35 +141,35 @@ export class Metrics {
   }
 
   /** Registers the metrics that are computed from the operator's state. */
-  observe(operator: Operator): void {
-    observeState(this.registry, operator, this.#clock);
-    operator.locks.subscribe((_, lock) => {
-      if (lock) this.#beginAtZero(lock.namespace);
+  observe(manager: Operator): void {
+    observeState(this.registry, manager, this.#clock);
+    manager.cache.locks.subscribe((_, lock) => {
+      if (lock) this.#initNamespace(lock.namespace);
     });
-    operator.turnover.subscribe((turn) => {
-      const milliseconds = turn.type === 'granted' ? turn.waitedMs : turn.heldMs;
+    manager.cache.holderChanges.subscribe((change) => {
+      const milliseconds = change.type === 'granted' ? change.waitedMs : change.heldMs;
       if (milliseconds === undefined) return;
-      const { namespace } = turn.type === 'granted' ? turn.lock : turn.before;
-      const histogram = turn.type === 'granted' ? this.#waits : this.#holds;
-      histogram.observe(ofNamespace(namespace), milliseconds / 1_000);
+      const { namespace } = change.type === 'granted' ? change.lock : change.before;
+      const histogram = change.type === 'granted' ? this.#waits : this.#holds;
+      histogram.observe(namespaceLabels(namespace), milliseconds / 1_000);
     });
   }
 
-  /** Prometheus does not see the first wait of a namespace whose histogram starts with it. */
-  #beginAtZero(namespace: string): void {
+  /** Initializes a namespace's histograms to zero. Otherwise Prometheus would miss their first observation. */
+  #initNamespace(namespace: string): void {
     if (this.#namespaces.has(namespace)) return;
     this.#namespaces.add(namespace);
-    for (const histogram of [this.#waits, this.#holds]) histogram.zero(ofNamespace(namespace));
+    for (const histogram of [this.#waits, this.#holds]) histogram.zero(namespaceLabels(namespace));
   }
 }
 
 /**
- * Where a lock is. Prometheus may replace `namespace` by that of the operator's Pod, as it does unless `honorLabels` is
- * set, but not `lock_namespace`.
+ * Labels for a lock's namespace. Unless `honorLabels` is set, Prometheus overwrites `namespace` with that of the
+ * operator's Pod, so `lock_namespace` repeats it.
  */
-const OF_NAMESPACE = ['namespace', 'lock_namespace'];
+const NAMESPACE_LABELS = ['namespace', 'lock_namespace'];
 
-function ofNamespace(namespace: string): Readonly<Record<string, string>> {
+function namespaceLabels(namespace: string): Readonly<Record<string, string>> {
   return { namespace, lock_namespace: namespace };
 }
 
@@ -175,8 +177,8 @@ function ofNamespace(namespace: string): Readonly<Record<string, string>> {
 type Sample = readonly [labels: Readonly<Record<string, string>>, value: number];
 
 /** The metrics whose values are computed when Prometheus reads them. */
-function observeState(registry: Registry, operator: Operator, clock: Clock): void {
-  const { locks, jobs, pods, stuck, watches } = operator;
+function observeState(registry: Registry, manager: Operator, clock: Clock): void {
+  const { locks, jobs, pods, stuck, watches } = manager.cache;
   const computed =
     (Metric: typeof Gauge | typeof Counter) =>
     (name: string, help: string, labelNames: string[], read: () => Iterable<Sample>): void => {
@@ -193,36 +195,36 @@ function observeState(registry: Registry, operator: Operator, clock: Clock): voi
     };
   const gauge = computed(Gauge);
   const counter = computed(Counter);
-  const ofLocks = (name: string, help: string, count: (lock: IndexedLock) => number): void =>
-    gauge(name, help, OF_NAMESPACE, () =>
-      [...locks.all()].map((lock) => [ofNamespace(lock.namespace), count(lock)]),
+  const lockGauge = (name: string, help: string, count: (lock: CachedLock) => number): void =>
+    gauge(name, help, NAMESPACE_LABELS, () =>
+      [...locks.all()].map((lock) => [namespaceLabels(lock.namespace), count(lock)]),
     );
-  const ofWatches = (count: (kind: WatchHealth) => number) => (): Sample[] =>
+  const watchSamples = (count: (kind: WatchHealth) => number) => (): Sample[] =>
     healthByKind(watches).map((one) => [{ resource: one.kind }, count(one)]);
 
-  ofLocks('leasehold_locks', 'Locks that are held or waited for.', () => 1);
-  ofLocks('leasehold_holders', 'Attempts that hold a lock.', ({ holders }) => holders.length);
-  ofLocks('leasehold_waiters', 'Attempts that wait for a lock.', ({ queue }) => queue.length);
-  ofLocks('leasehold_unreadable_locks', 'Locks with an unreadable holder.', ({ isUnreadable }) =>
+  lockGauge('leasehold_locks', 'Locks that are held or waited for.', () => 1);
+  lockGauge('leasehold_holders', 'Attempts that hold a lock.', ({ holders }) => holders.length);
+  lockGauge('leasehold_waiters', 'Attempts that wait for a lock.', ({ queue }) => queue.length);
+  lockGauge('leasehold_unreadable_locks', 'Locks with an unreadable holder.', ({ isUnreadable }) =>
     isUnreadable ? 1 : 0,
   );
   gauge(
     'leasehold_stuck_waiters',
     'Queues that do not move, by whether the lock is held, free or unreadable.',
-    [...OF_NAMESPACE, 'lock'],
+    [...NAMESPACE_LABELS, 'lock'],
     () =>
       [...stuck.all()].map(({ lock: { namespace, holders, isUnreadable } }) => {
         const held = holders.length > 0 ? 'held' : 'free';
-        return [{ ...ofNamespace(namespace), lock: isUnreadable ? 'unreadable' : held }, 1];
+        return [{ ...namespaceLabels(namespace), lock: isUnreadable ? 'unreadable' : held }, 1];
       }),
   );
   gauge(
     'leasehold_job_trouble_seconds',
     'For how long a scheduled job has been late, paused or failing: the longest time in the namespace.',
-    [...OF_NAMESPACE, 'trouble'],
+    [...NAMESPACE_LABELS, 'trouble'],
     () =>
-      [...worstTroubles(jobs.all(), clock.wall())].map(({ namespace, kind, lastsMs }) => {
-        return [{ ...ofNamespace(namespace), trouble: kind }, lastsMs / 1_000];
+      [...worstProblems(jobs.all(), clock.wall())].map(({ namespace, kind, lastsMs }) => {
+        return [{ ...namespaceLabels(namespace), trouble: kind }, lastsMs / 1_000];
       }),
   );
   gauge('leasehold_pods', 'Pods that are watched.', [], () => [[{}, pods.size]]);
@@ -230,57 +232,43 @@ function observeState(registry: Registry, operator: Operator, clock: Clock): voi
     'leasehold_sessions',
     'Sessions in the last sweep of the leader: live, silent for over a ttl, or blank.',
     ['state'],
-    () => Object.entries(operator.sessions.counts).map(([state, sum]) => [{ state }, sum]),
+    () => Object.entries(manager.lastSweep.counts).map(([state, sum]) => [{ state }, sum]),
   );
   gauge(
     'leasehold_oldest_session_age_seconds',
     'The longest time since the last renewal of a session, in the last sweep.',
     [],
-    () => [[{}, operator.sessions.oldestMs / 1_000]],
+    () => [[{}, manager.lastSweep.oldestMs / 1_000]],
   );
   gauge(
     'leasehold_sweep_timestamp_seconds',
     'When this operator last read all sessions; 0 if it never led.',
     [],
-    () => [[{}, (operator.sessions.at ?? 0) / 1_000]],
+    () => [[{}, (manager.lastSweep.at ?? 0) / 1_000]],
   );
   gauge(
     'leasehold_watch_heard_timestamp_seconds',
     'When the watch last received something; 0 before. Bookmarks come about once a minute.',
     ['resource'],
-    ofWatches(({ heardAt }) => heardAt / 1_000),
+    watchSamples(({ receivedAt }) => receivedAt / 1_000),
   );
   counter(
     'leasehold_watch_lists_total',
     'How often all objects were listed: at the start, and when changes may have been missed.',
     ['resource'],
-    ofWatches(({ lists }) => lists),
+    watchSamples(({ lists }) => lists),
   );
   counter(
     'leasehold_watch_interruptions_total',
     'How often a watch ended with an error.',
     ['resource'],
-    ofWatches(({ interruptions }) => interruptions),
+    watchSamples(({ interruptions }) => interruptions),
   );
 }
 
-/** What has arrived by one watch, or by all watches of one kind. */
-export interface WatchHealth {
-  /** Pods, or the Leases of locks and jobs. */
-  readonly kind: 'pods' | 'leases';
-  /** When it last received something: milliseconds since the epoch; 0 before. */
-  heardAt: number;
-  /** How often all objects were listed. */
-  lists: number;
-  /** How often a watch ended with an error. */
-  interruptions: number;
-  /** Until it receives something again. */
-  isForbidden: boolean;
-}
-
 /**
- * Shows whether the watches still receive anything. The API server ends each one within two
- * minutes, even if nothing happens. So the one that has been silent for longest counts.
+ * Aggregates the watches of each resource. The API server ends even an idle watch within two minutes, so a long silence
+ * indicates a fault, and the watch that has been silent longest is reported.
  */
 function healthByKind(watches: readonly WatchHealth[]): WatchHealth[] {
   return [...Map.groupBy(watches, ({ kind }) => kind)].map(([kind, ofKind]) => {
@@ -288,7 +276,8 @@ function healthByKind(watches: readonly WatchHealth[]): WatchHealth[] {
     const permitted = ofKind.filter(({ isForbidden }) => !isForbidden);
     return {
       kind,
-      heardAt: permitted.length === 0 ? 0 : Math.min(...permitted.map(({ heardAt }) => heardAt)),
+      receivedAt:
+        permitted.length === 0 ? 0 : Math.min(...permitted.map(({ receivedAt }) => receivedAt)),
       lists: ofKind.reduce((sum, { lists }) => sum + lists, 0),
       interruptions: ofKind.reduce((sum, { interruptions }) => sum + interruptions, 0),
       isForbidden: permitted.length === 0,

@@ -2,7 +2,7 @@ import { CONTAINER_ANNOTATION, type Lease } from '../../protocol/lease.ts';
 import { heartbeat, isBlank, isSession, renewedAtServer } from '../../protocol/session-lease.ts';
 import type { ObservedContainer, ObservedPod, Termination } from '../cache/observed-pod.ts';
 
-/** The end of a container, as the kubelet reports it. */
+/** The termination of a container, as the kubelet reports it. */
 export interface ContainerEnd {
   readonly pod: string;
   readonly podUid: string;
@@ -10,48 +10,48 @@ export interface ContainerEnd {
   readonly containerID: string;
   readonly reason: string;
   readonly exitCode: number | undefined;
-  /** By the node's clock: milliseconds since the epoch. */
+  /** By the node's clock, in milliseconds since the epoch. */
   readonly finishedAt: number;
 }
 
-/** The evidence that the process of a session has ended. It is logged with each revocation. */
+/** The evidence that the process of a session is dead. It is logged with each revocation. */
 export interface Proof extends ContainerEnd {
-  /** By the node's clock: milliseconds since the epoch. */
+  /** By the node's clock, in milliseconds since the epoch. */
   readonly sessionStart: number;
 }
 
 export type Verdict = Judgement & { readonly proof: Proof };
 
-/** What is known about a session besides its Lease. */
-interface Look {
+/** Facts about a session that are not in its Lease. */
+interface SessionFacts {
   /** The server's clock when it returned the session. Undefined if unknown. */
   readonly serverTime: number | undefined;
-  /** The longest known TTL of the session: milliseconds. */
+  /** The longest known TTL of the session, in milliseconds. */
   readonly ttl: number;
 }
 
-/** How long the request that created or renewed a session may have taken. */
+/** Maximum assumed latency of the request that created or renewed a session. */
 const LATENCY_MS = 10_000;
 
 /**
- * Decides whether the process of a session has ended because its container has. The session must
- * name this Pod and its container, and must have started while that container ran. Returns
- * undefined if anything is unclear: then the TTL decides.
+ * Decides whether a container termination proves that a session's process is dead. The session must refer to this Pod
+ * and container, and must have started while that container was running. Returns undefined if anything is unclear; the
+ * session then expires by its TTL.
  *
- * Both times come from the node's clock. The kubelet truncates the end to the second, so a session
- * that started after the end never seems to have started before it, unless the clock was set back
- * in between. {@link judge} detects that from the times that the server stored.
+ * The session's start and the container's end both come from the node's clock. The kubelet truncates the end to the
+ * second, so a session that started after the termination never appears to have started before it, unless the clock was
+ * set back in between. {@link judge} detects that case from the API server's timestamps.
  */
 export function verdictOn(
   pod: ObservedPod,
   session: Lease,
-  { serverTime, ttl }: Look,
+  { serverTime, ttl }: SessionFacts,
 ): Verdict | undefined {
   const since = endOfSession(pod, session);
   if (!since) return undefined;
   const { proof, ends } = since;
-  // A blank session is dead, whoever has revoked it.
-  if (isBlank(session)) return { kind: 'dead', isHeard: true, proof };
+  // A revoked session is dead, no matter which client revoked it.
+  if (isBlank(session)) return { kind: 'dead', isObserved: true, proof };
   const { metadata, spec } = session;
   const created = Date.parse(metadata.creationTimestamp ?? '');
   const renewTime = Date.parse(spec?.renewTime ?? '');
@@ -74,8 +74,8 @@ export function verdictOn(
 }
 
 /**
- * Whether a container of the Pod that still runs may contain the session's process. If in doubt,
- * yes. `false` does not prove that the process has ended.
+ * Whether the session's process may be in a container of the Pod that is still running. Returns true if in doubt.
+ * `false` does not prove that the process is dead.
  */
 export function mayRunIn(pod: ObservedPod, session: Lease): boolean {
   const renewTime = Date.parse(session.spec?.renewTime ?? '');
@@ -88,12 +88,15 @@ export function mayRunIn(pod: ObservedPod, session: Lease): boolean {
   return pod.containers.some((one) => !one.isInit && mayBeIn(one));
 }
 
-/** The time within which a living process has renewed a Lease of this duration: milliseconds. */
+/** The time within which a live process renews a Lease with this TTL, in milliseconds. */
 export function timeToRenew(ttl: number): number {
   return ttl / 3 + ttl / 10;
 }
 
-/** The end of the container in which the session started, by the node's clock alone. It proves nothing yet. */
+/**
+ * Returns the termination of the container in which the session started. It uses only the node's clock, so it is not
+ * yet proof.
+ */
 export function endOfSession(
   pod: ObservedPod,
   session: Lease,
@@ -116,9 +119,9 @@ interface Ending {
 }
 
 /**
- * Finds the container that ran at `start` and has ended.
+ * Finds the container that was running at `start` and has since terminated.
  *
- * @param container - the name of the container; if undefined, all containers of the Pod must have ended
+ * @param container - the container's name; if undefined, all containers of the Pod must have terminated
  * @param start - by the node's clock
  */
 export function endSince(
@@ -130,20 +133,20 @@ export function endSince(
     const [named, another] = pod.containers.filter((one) => one.name === container);
     return named && !another ? endOfRun(pod, named, start) : undefined;
   }
-  // An init container ends before the others start, so it has ended if they have.
-  const lasting = pod.containers.filter(({ isInit }) => !isInit);
+  // Init containers can be ignored: they terminate before the other containers start.
+  const mainContainers = pod.containers.filter(({ isInit }) => !isInit);
   const ends: Termination[] = [];
-  for (const { terminations } of lasting) {
+  for (const { terminations } of mainContainers) {
     const [latest] = terminations;
     if (latest === undefined || start >= latest.finishedAt) return undefined;
     ends.push(latest);
   }
-  const during = lasting.flatMap((one) => endOfRun(pod, one, start) ?? []);
+  const during = mainContainers.flatMap((one) => endOfRun(pod, one, start) ?? []);
   const [last] = during.toSorted((a, b) => b.end.finishedAt - a.end.finishedAt);
   return last && { ...last, ends };
 }
 
-/** The end of the run of this container in which the session started. */
+/** Returns the termination of the container run that includes the time `start`. */
 function endOfRun(
   { name: pod, uid: podUid }: ObservedPod,
   { name: container, terminations }: ObservedContainer,
@@ -162,45 +165,47 @@ function isDuring(start: number, { startedAt, finishedAt }: Termination): boolea
 }
 
 /**
- * The time at which the clocks of a node and of the API server disagree, so that the end of a container proves
- * nothing: when the Lease was created, when it was last renewed, or when the container ended.
+ * The moment at which the clocks of the node and the API server disagreed, so that a termination proves nothing: the
+ * Lease's creation, its last renewal, or the container's termination.
  */
 export type Doubt = 'beginning' | 'renewal' | 'end';
 
-/** What the end of containers says about a process that renews a Lease. */
+/** The conclusion from container terminations about a process that renews a Lease. */
 export type Judgement =
   | {
       readonly kind: 'dead';
-      /** Whether the operator saw the end when it was reported. If not, the proof needs silence, too. */
-      readonly isHeard: boolean;
+      /**
+       * Whether the watch delivered the first report of the termination. If not, the proof also needs missed renewals.
+       */
+      readonly isObserved: boolean;
     }
-  /** The process has not been silent for long enough. Look again after `wait` milliseconds. */
+  /** The last renewal is too recent to decide. Check again after `wait` milliseconds. */
   | { readonly kind: 'early'; readonly wait: number }
   | { readonly kind: 'doubtful'; readonly why: Doubt };
 
 /** Servers and kubelets truncate times to seconds. */
 const RESOLUTION_MS = 1_000;
 /** How far a node's clock may be ahead of the server's. */
-const MOST_AHEAD_MS = 2_000;
+const MAX_AHEAD_MS = 2_000;
 
 /**
- * Whether the time that a process wrote agrees with the time at which the server stored it.
+ * Whether a timestamp that a process wrote is consistent with the time at which the API server stored it.
  *
- * @param latency - how much earlier the process may have written it, as the request took time: milliseconds
+ * @param latency - the maximum assumed request latency, in milliseconds
  */
 function agree(written: number, stored: number, latency: number): boolean {
-  return written <= stored + MOST_AHEAD_MS && written >= stored - latency;
+  return written <= stored + MAX_AHEAD_MS && written >= stored - latency;
 }
 
 /**
- * Decides whether a process has ended, from the ends of its possible containers and from times of
- * two clocks. The node's clock alone proves nothing: if it was set back, a process that started
- * after the end of the container seems to have started before it.
+ * Decides whether a process is dead, from the terminations of its possible containers and from the clocks of node and
+ * API server. The node's clock alone proves nothing: if it was set back, a process that started after the termination
+ * appears to have started before it.
  */
-export function judge(given: {
+export function judge(evidence: {
   /** The container runs that the process may have been in. All of them have ended. */
   readonly ends: readonly Termination[];
-  /** A time at which the process surely ran, by the server's clock, truncated to seconds. */
+  /** A time at which the process was certainly running, by the API server's clock, truncated to seconds. */
   readonly seen: number;
   /** Whether the container may have ended in the same second as `seen`. */
   readonly mayBeSameSecond: boolean;
@@ -209,39 +214,39 @@ export function judge(given: {
   /** When the server stored that renewal, by its own clock. */
   readonly renewedAt: number;
   readonly latency: number;
-  /** The server's clock when it showed all this. Undefined if unknown. */
+  /** The API server's time when it returned the Lease. Undefined if unknown. */
   readonly serverTime: number | undefined;
-  /** How long the process must have been silent if the operator did not see the end when it was reported. */
+  /** How long the process must not have renewed, if the operator missed the first report of the termination. */
   readonly silence: number;
 }): Judgement | undefined {
-  const { ends, seen, renewTime, renewedAt, serverTime } = given;
-  if (!agree(renewTime, renewedAt, given.latency)) return { kind: 'doubtful', why: 'renewal' };
+  const { ends, seen, renewTime, renewedAt, serverTime } = evidence;
+  if (!agree(renewTime, renewedAt, evidence.latency)) return { kind: 'doubtful', why: 'renewal' };
   const last = Math.max(...ends.map(({ finishedAt }) => finishedAt));
-  // The end is truncated to the second, so it may be up to a second later.
+  // `finishedAt` is truncated to the second, so the real termination may be up to a second later.
   if (renewTime >= last + RESOLUTION_MS) return { kind: 'doubtful', why: 'end' };
-  const latest = given.mayBeSameSecond ? seen : seen + RESOLUTION_MS;
-  // Both fall into the same second: their order is unknown, but the clocks may be right.
+  const latest = evidence.mayBeSameSecond ? seen : seen + RESOLUTION_MS;
+  // The termination is not provably later than `seen`, for example in the same second. The clocks may still be correct.
   if (ends.some(({ finishedAt }) => finishedAt < latest)) return undefined;
-  const isHeard = ends.every(
+  const isObserved = ends.every(
     ({ finishedAt, reportedAt }) =>
       reportedAt !== undefined && latest <= reportedAt && finishedAt <= reportedAt + RESOLUTION_MS,
   );
-  if (isHeard) return { kind: 'dead', isHeard };
+  if (isObserved) return { kind: 'dead', isObserved };
   if (serverTime === undefined) return undefined;
   if (last > serverTime + RESOLUTION_MS) return { kind: 'doubtful', why: 'end' };
-  const left = given.silence + RESOLUTION_MS - (serverTime - renewedAt);
-  if (left < 0) return { kind: 'dead', isHeard };
+  const left = evidence.silence + RESOLUTION_MS - (serverTime - renewedAt);
+  if (left < 0) return { kind: 'dead', isObserved };
   return Number.isFinite(left) ? { kind: 'early', wait: left + RESOLUTION_MS } : undefined;
 }
 
 /**
- * Whether a process still counts as dead right before the write, if its Lease was renewed since the proof. One renewal
- * may have been on its way, so the proof is checked again. After a second one the process is considered alive, whatever
- * the clocks say.
+ * Guards a write against renewals that were stored after the proof. One renewal may have been in flight when the
+ * process died, so the proof is checked again. After a second renewal the process counts as alive, regardless of
+ * timestamps.
  *
- * @param read - the Lease that the proof is about
- * @param isProven - checks the proof again. Silence cannot be part of it, as the server's time is not known
- * @returns a function to call with the Lease before each write
+ * @param read - the Lease that the proof is based on
+ * @param isProven - rechecks the proof. It cannot rely on missed renewals, because the API server's time is unknown
+ * @returns a predicate to call with the current Lease before each write: true if the process still counts as dead
  */
 export function exceptOneRenewal(
   read: Lease,

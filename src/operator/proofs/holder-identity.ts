@@ -1,9 +1,9 @@
 import { invalid, textOf, type LeaseholdError } from '../../util/errors.ts';
 import type { ObservedPod } from '../cache/observed-pod.ts';
 
-/** The Pods of a namespace, and what is needed to find the Pod that an identity belongs to. */
+/** The Pods of a namespace, and the other data needed to map a holder identity to its Pod. */
 export interface KnownPods {
-  /** Existing Pods, and deleted ones as far as the operator saw them. */
+  /** Existing Pods, and the deleted Pods that the operator remembers. */
   readonly pods: readonly ObservedPod[];
   readonly isPresent: (uid: string) => boolean;
   /** Pods in the other namespaces that the operator watches. */
@@ -19,17 +19,17 @@ interface NamedHolder {
   readonly unique: string;
 }
 
-/** Names of Pods are shorter. The limit bounds the work of the patterns. */
-const MOST_IDENTITY_CHARACTERS = 512;
+/** Longer identities are not matched, which bounds the cost of the regular expressions. Pod names are shorter. */
+const MAX_IDENTITY_LENGTH = 512;
 
 /**
- * The identities that well-known libraries write. The group `pod` is the name or hostname of the
- * Pod. The group `unique`, if any, is what a process generates when it starts.
+ * The identity formats of well-known libraries. The group `pod` is the Pod's name or hostname. The optional group
+ * `unique` is a suffix that each process generates at startup.
  */
 const KNOWN_PATTERNS: readonly RegExp[] = [
-  // controller-runtime, the components of Kubernetes.
+  // controller-runtime and the Kubernetes control plane: `<pod>_<UUID>`.
   /^(?<pod>[a-z0-9.-]+)_(?<unique>[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})$/,
-  // leasehold.
+  // leasehold: `<pod>_<8 hex digits>`.
   /^(?<pod>[a-z0-9.-]+)_(?<unique>[0-9a-f]{8})$/,
   // cert-manager's controller.
   /^(?<pod>[a-z0-9.-]+)-external-cert-manager-controller$/,
@@ -48,15 +48,15 @@ export function holderPatterns(given: readonly string[] = []): readonly RegExp[]
 }
 
 function pattern(source: string): RegExp {
-  const refused = (why: string): LeaseholdError =>
+  const invalidPattern = (why: string): LeaseholdError =>
     invalid(
       `the holder pattern ${JSON.stringify(source)} ${why}; an example: ^(?<pod>[a-z0-9.-]+)_(?<unique>[0-9a-f-]{36})$`,
     );
-  if (!source.includes('(?<pod>')) throw refused('has no group named pod');
+  if (!source.includes('(?<pod>')) throw invalidPattern('has no group named pod');
   try {
     return new RegExp(source, 'u');
   } catch (error) {
-    throw refused(`is no regular expression (${textOf(error)})`);
+    throw invalidPattern(`is no regular expression (${textOf(error)})`);
   }
 }
 
@@ -70,8 +70,8 @@ interface Holders {
 }
 
 /**
- * Finds the Pods that may have written this identity into a Lease. Finds none if the identity is
- * the name of a node: processes in the network of a node have that as their hostname.
+ * Finds the Pods that may have written this identity into a Lease. Returns none if the identity is a node name, because
+ * any process in the host network has that hostname.
  */
 export function holdersOf(
   identity: string,
@@ -80,28 +80,31 @@ export function holdersOf(
 ): Holders {
   const named = namedHolder(identity, patterns);
   if (!named || nodes.has(named.pod)) return { candidates: [], elsewhere: [], isUnique: false };
-  const isMeant = ({ name, hostname, longHostname }: ObservedPod): boolean =>
+  const matches = ({ name, hostname, longHostname }: ObservedPod): boolean =>
     name === named.pod ||
     hostname === named.pod ||
     (longHostname !== undefined && named.pod.startsWith(longHostname));
-  const candidates = pods.filter(isMeant);
+  const candidates = pods.filter(matches);
   const isOfPod =
     [...pods, ...elsewhere].some(({ uid }) => contains(uid, named.unique)) ||
     candidates.some(({ name, hostname = '' }) => {
       return contains(name, named.unique) || contains(hostname, named.unique);
     });
   const isUnique = named.unique !== '' && !isOfPod;
-  return { candidates, elsewhere: elsewhere.filter(isMeant), isUnique };
+  return { candidates, elsewhere: elsewhere.filter(matches), isUnique };
 }
 
-/** Used to find out whether the "unique" part comes from the Pod. Then every process of that Pod has it. */
+/**
+ * Substring test that ignores dashes and case. Detects a "unique" part that is derived from the Pod, and so is shared
+ * by all its processes.
+ */
 function contains(text: string, part: string): boolean {
   const plain = (one: string): string => one.replaceAll('-', '').toLowerCase();
   return plain(text).includes(plain(part));
 }
 
 function namedHolder(identity: string, patterns: readonly RegExp[]): NamedHolder | undefined {
-  if (identity.length > MOST_IDENTITY_CHARACTERS) return undefined;
+  if (identity.length > MAX_IDENTITY_LENGTH) return undefined;
   for (const known of patterns) {
     const { pod, unique = '' } = known.exec(identity)?.groups ?? {};
     if (pod) return { pod, unique };

@@ -1,5 +1,6 @@
 import type { Outcome } from '../../../src/kube/outcome.ts';
-import { codeOf, ELECTION, ELECTION_TIMES, verbOf } from '../../../src/operator/run-operator.ts';
+import { codeOf, verbOf } from '../../../src/operator/metrics/counting-transport.ts';
+import { ELECTION, ELECTION_TIMES } from '../../../src/operator/run-operator.ts';
 import { Metrics } from '../../../src/operator/metrics/metrics.ts';
 import { Operator } from '../../../src/operator/manager.ts';
 import type { DirectRequests } from '../../../src/testing/virtual/direct-requests.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Outcome } from '../../../src/kube/outcome.ts';
 import type { KubeRequest, Requests } from '../../../src/kube/transport/transport.ts';
-import { checkOperatorPermissions } from '../../../src/operator/run-operator.ts';
+import { checkOperatorPermissions } from '../../../src/operator/permissions.ts';
 import type { PolicyRule } from '../../../harness/cluster/objects.ts';
 import { useTools } from './fixture.ts';
 import { render } from '../../../harness/helm/helm.ts';

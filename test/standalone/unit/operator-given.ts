@@ -3,7 +3,7 @@ import { newSessionLease } from '../../../src/protocol/session-lease.ts';
 import { verdictOn, type Proof, type Verdict } from '../../../src/operator/proofs/death.ts';
 import { holderPatterns, type KnownPods } from '../../../src/operator/proofs/holder-identity.ts';
 import { observedPod, type ObservedPod } from '../../../src/operator/cache/observed-pod.ts';
-import { PodIndex } from '../../../src/operator/cache/pod-store.ts';
+import { PodStore } from '../../../src/operator/cache/pod-store.ts';
 import {
   verdictOnTerm,
   type TermEnd,
@@ -140,8 +140,8 @@ export function held(given: Held = {}): Lease {
 
 /** What the operator knows in the namespace `billing` when the watch has told it of these Pods. */
 export function known(...pods: readonly ObservedPod[]): KnownPods {
-  const index = new PodIndex();
-  for (const one of pods) index.written(one);
+  const index = new PodStore();
+  for (const one of pods) index.update(one);
   return index.known('billing');
 }
 

@@ -5,7 +5,7 @@ import { holderPatterns } from '../../../src/operator/proofs/holder-identity.ts'
 import {
   planLabels,
   podOfLeader,
-  type LabelledElection,
+  type LabeledElection,
 } from '../../../src/operator/controllers/leader-labels/leader-label-controller.ts';
 import type { ObservedPod } from '../../../src/operator/cache/observed-pod.ts';
 import { known, pod as podOf } from './operator-given.ts';
@@ -19,7 +19,7 @@ function pod(name: string, label?: string, isOurs = true): ObservedPod {
 
 /** What there is after all of the plan was written. */
 function written(
-  elections: readonly LabelledElection[],
+  elections: readonly LabeledElection[],
   pods: readonly ObservedPod[],
 ): Map<string, string> {
   const labels = new Map<string, string>();
@@ -33,7 +33,7 @@ function written(
 describe('which Pods are labelled', () => {
   it('are labelled for one election each: that which they have, or the first', () => {
     const [none, second] = [pod('a'), pod('a', 'y')];
-    const led = (leader: ObservedPod): LabelledElection[] => [
+    const led = (leader: ObservedPod): LabeledElection[] => [
       { value: 'y', leader },
       { value: 'x', leader },
     ];

@@ -1,9 +1,9 @@
 import { beforeEach, expect, it } from 'vitest';
 import { leaseApi } from '../../../src/kube/lease/lease-api.ts';
 import {
-  LockIndex,
-  indexedLock,
-  type IndexedLock,
+  LockStore,
+  cachedLock,
+  type CachedLock,
   type SessionRef,
 } from '../../../src/operator/cache/lock-store.ts';
 import { MissingSessions } from '../../../src/operator/controllers/garbage-collection/missing-sessions.ts';
@@ -21,7 +21,7 @@ let world: OperatorWorld;
 let requests: DirectRequests;
 let settler: Settler;
 let missing: MissingSessions;
-let lock: IndexedLock;
+let lock: CachedLock;
 let reports: Report[];
 
 /** The lock `invoices`, which `a` holds; `b` is next, and then `c`. */
@@ -32,9 +32,14 @@ beforeEach(async () => {
   requests = new DirectRequests(world.handler, clock, token);
   const apiOf = (namespace: string): ReturnType<typeof leaseApi> =>
     leaseApi(requests, namespace, 5_000);
-  const index = new LockIndex();
+  const index = new LockStore();
   reports = [];
-  settler = new Settler({ apiOf, clock, index, report: (report) => reports.push(report) });
+  settler = new Settler({
+    apiOf,
+    clock,
+    lockStore: index,
+    report: (report) => reports.push(report),
+  });
   missing = new MissingSessions({ apiOf, clock, settler });
   const annotations = {
     'holder.leasehold.dev/a-1': entry('a'),
@@ -43,10 +48,10 @@ beforeEach(async () => {
   };
   await world.createLock('invoices', annotations, { holderIdentity: 'a' });
   const lease = world.lease('invoices');
-  const indexed = lease && indexedLock(lease);
+  const indexed = lease && cachedLock(lease);
   if (!indexed) throw new Error('no lock');
   lock = indexed;
-  index.written(lock);
+  index.update(lock);
 });
 
 const entries = (): string[] =>
@@ -68,7 +73,7 @@ it.each([
   [
     'dies',
     () => {
-      settler.isDead(session('b'), undefined);
+      settler.markDead(session('b'), undefined);
       return settler.settleLocksOf(session('b'));
     },
   ],
@@ -78,7 +83,7 @@ it.each([
   duringNextWrite(() => {
     second = settleAgain();
   });
-  settler.isDead(session('a'), undefined);
+  settler.markDead(session('a'), undefined);
   await world.time.settled(settler.settleLocksOf(session('a')));
   expect(await world.time.settled(second ?? Promise.resolve(false))).toBe(true);
   expect(entries()).toEqual(['holder.leasehold.dev/c-1']);
@@ -87,7 +92,7 @@ it.each([
 it('drops what is missing in one lock from no other one, where somebody may have its id', async () => {
   const { annotations = {} } = world.lease('invoices')?.metadata ?? {};
   await world.createLease({ metadata: { name: 'forged', annotations } });
-  settler.isDead(session('c'), undefined);
+  settler.markDead(session('c'), undefined);
   const dropping = settler.drop({ ...lock, name: 'forged' }, ['a-1']);
   await world.time.settled(Promise.all([dropping, settler.settleLocksOf(session('c'))]));
   expect(entries()).toEqual(['holder.leasehold.dev/a-1', 'queue.leasehold.dev/b-1']);
@@ -112,7 +117,7 @@ it('drops what reads have missed for its ttl and lock-delay, and tries again wha
 });
 
 it('leaves a session its locks until it is revoked, but not its places in queues', async () => {
-  for (const name of ['a', 'b']) settler.isDying(session(name), undefined);
+  for (const name of ['a', 'b']) settler.markDying(session(name), undefined);
   await world.time.settled(settler.settleLocksOf(session('a')));
   expect(entries()).toEqual(['holder.leasehold.dev/a-1', 'queue.leasehold.dev/c-1']);
 });
@@ -127,7 +132,7 @@ it('leaves a session what it has that lives again, as after a restore of etcd', 
   await create('blank', '');
   const uidOf = (name: string): string => world.lease(name)?.metadata.uid ?? '';
   for (const name of ['lives', 'blank']) {
-    settler.isDead({ namespace: 'default', name, uid: uidOf(name) }, undefined);
+    settler.markDead({ namespace: 'default', name, uid: uidOf(name) }, undefined);
   }
   await world.time.advance(3_600_000);
   const held = (name: string): string =>
@@ -144,7 +149,7 @@ it('leaves a session what it has that lives again, as after a restore of etcd', 
   await world.time.settled(settler.settle(lock));
   expect(entries()).toContain('holder.leasehold.dev/lives-1');
   // A sweep finds the blank one again.
-  settler.isDead({ namespace: 'default', name: 'blank', uid: uidOf('blank') }, undefined);
+  settler.markDead({ namespace: 'default', name: 'blank', uid: uidOf('blank') }, undefined);
   await world.time.settled(settler.settle(lock));
   expect(entries()).toEqual([
     'holder.leasehold.dev/lives-1',
@@ -160,7 +165,7 @@ it('leaves a holder with a lock-delay in until that is over', async () => {
   await world.patchLease('invoices', {
     metadata: { annotations: { 'holder.leasehold.dev/a-1': entry('a', { delay: 30 }) } },
   });
-  settler.isDead(session('a'), undefined);
+  settler.markDead(session('a'), undefined);
   await world.time.settled(settler.settleLocksOf(session('a')));
   await world.time.advance(29_000);
   await world.time.settled(settler.settleLocksOf(session('a')));
@@ -175,11 +180,11 @@ it('leaves alone what a newer version wrote, and does not tell of it', async () 
   await world.patchLease('invoices', {
     metadata: { annotations: { 'holder.leasehold.dev/a-1': newer } },
   });
-  settler.isDead(session('a'), undefined);
+  settler.markDead(session('a'), undefined);
   await world.time.settled(settler.settleLocksOf(session('a')));
   expect(entries()).toContain('holder.leasehold.dev/a-1');
   expect(reports).toEqual([]);
   const lease = world.lease('invoices');
-  const now = lease && indexedLock(lease);
-  expect(now && settler.concerns(now)).toBe(false);
+  const now = lease && cachedLock(lease);
+  expect(now && settler.needsSettling(now)).toBe(false);
 });

@@ -67,7 +67,7 @@ describe('the metrics of what is there', () => {
     expect(await late()).toBeNaN();
     await world.time.advance(600_000);
     expect(await late()).toBe(10);
-    expect(leader.operator.locks.size).toBe(0);
+    expect(leader.operator.cache.locks.size).toBe(0);
   });
 
   it('begin at 0 for the waits of a namespace, before the first one ends', async () => {

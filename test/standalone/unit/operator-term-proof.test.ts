@@ -2,9 +2,12 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import type { Lease } from '../../../src/protocol/lease.ts';
 import { holderPatterns } from '../../../src/operator/proofs/holder-identity.ts';
 import type { ObservedPod } from '../../../src/operator/cache/observed-pod.ts';
-import { PodIndex } from '../../../src/operator/cache/pod-store.ts';
+import { PodStore } from '../../../src/operator/cache/pod-store.ts';
 import { LARGE_VERSION } from '../../../harness/cluster/large-version.ts';
-import { isReclaimable, type TermEnd } from '../../../src/operator/controllers/terms/term-controller.ts';
+import {
+  isReclaimable,
+  type TermEnd,
+} from '../../../src/operator/controllers/terms/term-controller.ts';
 import {
   UUID,
   ended,
@@ -177,7 +180,7 @@ describe('a name that the next process has too', () => {
   });
 
   it('may be that of a Pod elsewhere once its own is gone', () => {
-    const index = new PodIndex();
+    const index = new PodStore();
     vanish(index, pod());
     expect(proof(held({ holder }), index.known('billing'))).toBeUndefined();
     expect(proof(held(), index.known('billing'))).toBeDefined();
@@ -185,11 +188,11 @@ describe('a name that the next process has too', () => {
 });
 
 it('orders the states of a Pod exactly at 19-digit resourceVersions', () => {
-  const index = new PodIndex();
+  const index = new PodStore();
   const at = (offset: bigint) => ({ ...pod(), resourceVersion: String(LARGE_VERSION + offset) });
-  index.written(at(0n));
-  index.answered(at(2n));
-  index.answered(at(1n));
+  index.update(at(0n));
+  index.updateFromResponse(at(2n));
+  index.updateFromResponse(at(1n));
   expect(index.get(pod().uid)?.resourceVersion).toBe(at(2n).resourceVersion);
 });
 
@@ -212,12 +215,12 @@ describe('a sidecar that ended before the leader', () => {
 
 describe('clocks that do not agree about a term', () => {
   /** The watch tells of the end, which the server has stored at this time, and again later. */
-  const heard = (storedAt: string, finish?: string): ReturnType<PodIndex['known']> => {
-    const index = new PodIndex();
-    index.written(pod({ statuses: { main: alive } }));
+  const heard = (storedAt: string, finish?: string): ReturnType<PodStore['known']> => {
+    const index = new PodStore();
+    index.update(pod({ statuses: { main: alive } }));
     const main = { state: ended(finish) };
     for (const at of [storedAt, '11:50:00']) {
-      index.written(pod({ statuses: { main }, metadata: toldAt(at) }));
+      index.update(pod({ statuses: { main }, metadata: toldAt(at) }));
     }
     return index.known('billing');
   };
@@ -231,11 +234,11 @@ describe('clocks that do not agree about a term', () => {
   });
 
   it('are asked for silence otherwise', () => {
-    const index = new PodIndex();
+    const index = new PodStore();
     const told = pod({ metadata: toldAt('11:30:00') });
-    index.listed([pod({ statuses: { main: alive } })], undefined);
+    index.replace([pod({ statuses: { main: alive } })], undefined);
     expect(verdictOnLeader(held(), index.known('billing', [told]))).toBeUndefined();
-    index.listed([told], undefined);
+    index.replace([told], undefined);
     const known = index.known('billing');
     expect(verdictOnLeader(held(), known)).toBeUndefined();
     const early = { kind: 'early', wait: 6_500 };
@@ -263,10 +266,10 @@ describe('a Pod that was deleted by force', () => {
   const lease = held({ acquired: '11:10:00.500000' });
   const first = (statuses: Readonly<Record<string, object>>): ObservedPod =>
     pod({ metadata: { uid: 'first' }, statuses });
-  let index: PodIndex;
+  let index: PodStore;
 
   beforeEach(() => {
-    index = new PodIndex();
+    index = new PodStore();
   });
 
   /** Pods of a Job, whose container ran until the kubelet reported its end, or was never heard of again. */
@@ -290,7 +293,7 @@ describe('a Pod that was deleted by force', () => {
       }),
     ],
   ])('and %s is not forgotten for Pods that end as usual', (_, one) => {
-    index.written(successor);
+    index.update(successor);
     expect(proof(lease, index.known('billing'))).toBeDefined();
     vanish(index, one);
     expect(proof(lease, index.known('billing'))).toBeUndefined();
@@ -299,7 +302,7 @@ describe('a Pod that was deleted by force', () => {
   });
 
   it('is known by its name after many others that may live, too', () => {
-    index.written(successor);
+    index.update(successor);
     vanish(index, first({ main: alive }));
     vanishMany(running('10:00:00'));
     expect(proof(lease, index.known('billing'))).toBeUndefined();
@@ -308,13 +311,13 @@ describe('a Pod that was deleted by force', () => {
   it('still counts for what it has told of the ends of its containers', () => {
     vanish(index, restarted);
     expect(index.find(restarted.uid)?.containers[0]?.terminations).toHaveLength(1);
-    expect(index.namespacesOfEnded()).toEqual(new Set(['billing']));
+    expect(index.namespacesWithTerminations()).toEqual(new Set(['billing']));
   });
 });
 
-function vanish(index: PodIndex, one: ObservedPod): void {
-  index.written(one);
-  index.deleted(one);
+function vanish(index: PodStore, one: ObservedPod): void {
+  index.update(one);
+  index.delete(one);
 }
 
 describe('which Leases may be released', () => {

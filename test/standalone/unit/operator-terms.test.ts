@@ -153,7 +153,7 @@ describe('a leader whose Pod tells no end of all of its containers', () => {
       if (
         request.method === 'GET' &&
         request.path.endsWith('/leases') &&
-        operator.pods.size === 2
+        operator.cache.pods.size === 2
       ) {
         requests.breakWatches();
         await world.deletePod(leader);

@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { Backlog, ReclaimQueue } from '../../../src/operator/work-queue.ts';
+import { WorkQueue } from '../../../src/operator/work-queue.ts';
+import { RevocationQueue } from '../../../src/operator/controllers/sessions/revocation-queue.ts';
 import { Host } from '../../../src/testing/virtual/host.ts';
 import { VirtualTime } from '../../../src/testing/virtual/time.ts';
 import { refused } from '../sim/world/answers.ts';
@@ -70,12 +71,12 @@ describe('of many sessions that end at once, those go first behind which somebod
 describe('the queue of those to reclaim', () => {
   const time = new VirtualTime();
   const clock = new Host(time);
-  let queue: ReclaimQueue;
+  let queue: RevocationQueue;
   let stopping: AbortController;
   let began: string[];
 
   beforeEach(() => {
-    queue = new ReclaimQueue(clock);
+    queue = new RevocationQueue(clock);
     stopping = new AbortController();
     began = [];
   });
@@ -130,7 +131,7 @@ describe('the queue of those to reclaim', () => {
 
 it('no lane waits for another, and what comes meanwhile is worked off together', async () => {
   const time = new VirtualTime();
-  const backlog = new Backlog<string>(new Host(time), { laneOf: (value) => value.slice(0, 1) });
+  const backlog = new WorkQueue<string>(new Host(time), { laneOf: (value) => value.slice(0, 1) });
   const stopping = new AbortController();
   const worked: string[] = [];
   const blocked = Promise.withResolvers<undefined>();

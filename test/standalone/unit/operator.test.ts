@@ -41,7 +41,7 @@ describe('the operator', () => {
     const { holder } = await world.holderAndWaiter();
     await world.die(holder);
     await world.time.advance(SOON_MS);
-    expect(standby.operator.synced).toBe(true);
+    expect(standby.operator.cache.synced).toBe(true);
     expect(world.isRevoked(holder)).toBe(false);
     expect(standby.reports).toEqual([]);
   });
@@ -142,7 +142,7 @@ it.each<[WatchDialect, number]>([
   await world.time.advance(300_000);
   await world.pod('late');
   await world.time.advance(most);
-  expect(operator.pods.size).toBe(1);
+  expect(operator.cache.pods.size).toBe(1);
   stop();
   world.handler.close();
 });

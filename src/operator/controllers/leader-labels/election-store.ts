@@ -1,3 +1,4 @@
+import { isMissing } from '../../../kube/outcome.ts';
 import { statedDuration } from '../../../protocol/election-lease.ts';
 import {
   ENABLED,
@@ -6,57 +7,56 @@ import {
   ROLE_LABEL,
   type Lease,
 } from '../../../protocol/lease.ts';
-import { isMissing } from '../../../kube/outcome.ts';
-import { Backlog } from '../../work-queue.ts';
+import { Store, keyOfName } from '../../cache/store.ts';
 import type { Context } from '../../context.ts';
-import { Mirror, keyOfName } from '../../cache/store.ts';
+import { WorkQueue } from '../../work-queue.ts';
 
-/** Selects the elections whose leaders' Pods are labelled. Sessions and locks never match. */
-export const LED_ELECTIONS = `${LEADER_LABEL_LABEL}=${ENABLED},!${ROLE_LABEL}`;
+/** Selects the elections whose leaders' Pods are labeled. Sessions and locks never match. */
+export const LABELED_ELECTIONS = `${LEADER_LABEL_LABEL}=${ENABLED},!${ROLE_LABEL}`;
 
-/** client-go's default, for a Lease that names no duration. */
+/** client-go's default, used if the Lease has no duration. */
 const FALLBACK_SECONDS = 15;
 const RETRY_MS = 1_000;
 
-interface LedElection {
+interface CachedElection {
   readonly namespace: string;
   readonly name: string;
-  /** Empty if nobody leads, or if the leader has not renewed for the duration. */
+  /** Empty if there is no leader, or if the leader has not renewed within the lease duration. */
   readonly holder: string;
   readonly principal: string | undefined;
   /** Changes with every renewal. */
   readonly beat: string;
-  /** After this time without a renewal the leader has lost its Lease: milliseconds. */
+  /** The leader loses its Lease after this many milliseconds without a renewal. */
   readonly duration: number;
-  /** Since when the heartbeat has been the same, by our clock. */
+  /** When the heartbeat last changed, by our clock. */
   readonly since: number;
-  /** Since when the holder has been empty, by our clock. */
+  /** When the holder became empty, by our clock. */
   readonly vacantSince: number | undefined;
 }
 
-/** The elections as a watch reports them, without leaders that do not renew. */
-export class LedElections extends Mirror<LedElection> {
-  readonly #parts: Pick<Context, 'apiOf' | 'clock'>;
-  /** Elections by key: when their leader may have expired. */
-  readonly #due: Backlog<string>;
+/** The cached elections. An election whose leader has stopped renewing is stored without a holder. */
+export class ElectionStore extends Store<CachedElection> {
+  readonly #context: Pick<Context, 'apiOf' | 'clock'>;
+  /** Keys of elections, each queued for the time at which its leader may expire. */
+  readonly #expiryChecks: WorkQueue<string>;
 
-  constructor(parts: Pick<Context, 'apiOf' | 'clock'>) {
+  constructor(context: Pick<Context, 'apiOf' | 'clock'>) {
     super();
-    this.#parts = parts;
-    this.#due = new Backlog(parts.clock);
+    this.#context = context;
+    this.#expiryChecks = new WorkQueue(context.clock);
   }
 
-  /** Finds leaders that do not renew until the signal aborts. */
+  /** Detects expired leaders until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
-    await this.#due.run(signal, async ([key = '']) => this.#check(key));
+    await this.#expiryChecks.run(signal, async ([key = '']) => this.#check(key));
   }
 
   /** Returns undefined for a malformed Lease. */
-  read(lease: Lease): LedElection | undefined {
+  read(lease: Lease): CachedElection | undefined {
     const { namespace, name, uid = '', annotations = {} } = lease.metadata;
     if (typeof namespace !== 'string' || typeof name !== 'string') return undefined;
     const holder = lease.spec?.holderIdentity ?? '';
-    const now = this.#parts.clock.now();
+    const now = this.#context.clock.now();
     return {
       namespace,
       name,
@@ -73,43 +73,43 @@ export class LedElections extends Mirror<LedElection> {
     return new Set([...this.all()].map(({ namespace }) => namespace));
   }
 
-  override written(election: LedElection, isAfterGap?: boolean): void {
+  override update(election: CachedElection, isAfterGap?: boolean): void {
     const key = keyOfName(election);
     const before = this.get(key);
     const isRenewed = before?.beat !== election.beat;
-    // Without a renewal, a leader that has expired stays so.
+    // An expired leader stays expired until it renews.
     const { holder, since, vacantSince } = isRenewed ? election : before;
     const vacant = holder === '' ? (before?.vacantSince ?? vacantSince) : undefined;
-    super.written({ ...election, holder, since, vacantSince: vacant }, isAfterGap);
-    // A renewal does not move an earlier check, which computes the remaining time.
-    if (holder !== '') this.#due.addLater(key, election.duration);
+    super.update({ ...election, holder, since, vacantSince: vacant }, isAfterGap);
+    // If an earlier check is already scheduled, it stays, and reschedules itself for the remaining time.
+    if (holder !== '') this.#expiryChecks.addAfter(key, election.duration);
   }
 
   async #check(key: string): Promise<void> {
     const election = this.get(key);
     if (!election || election.holder === '') return;
     const { namespace, name, beat, since, duration } = election;
-    const left = since + duration - this.#parts.clock.now();
+    const left = since + duration - this.#context.clock.now();
     if (left > 0) {
-      this.#due.addLater(key, left);
+      this.#expiryChecks.addAfter(key, left);
       return;
     }
-    // The watch may be behind, so read the Lease before its leader is taken for gone.
-    const read = await this.#parts.apiOf(namespace).get(name);
+    // The cache may be stale, so read the Lease before treating its leader as expired.
+    const read = await this.#context.apiOf(namespace).get(name);
     // The watch has reported a renewal meanwhile.
     if (this.get(key)?.beat !== beat) return;
     if (read.kind !== 'done' && !isMissing(read)) {
-      this.#due.addLater(key, RETRY_MS);
+      this.#expiryChecks.addAfter(key, RETRY_MS);
       return;
     }
-    const now = read.kind === 'done' && isLed(read.body) ? this.read(read.body) : undefined;
-    if (!now) this.forget(key);
-    else if (now.beat !== beat) this.written(now);
-    else super.written({ ...now, holder: '', vacantSince: now.since, since });
+    const now = read.kind === 'done' && isLabeled(read.body) ? this.read(read.body) : undefined;
+    if (!now) this.deleteKey(key);
+    else if (now.beat !== beat) this.update(now);
+    else super.update({ ...now, holder: '', vacantSince: now.since, since });
   }
 }
 
-/** The condition of {@link LED_ELECTIONS}. */
-function isLed({ metadata: { labels = {} } }: Lease): boolean {
+/** Whether the Lease matches {@link LABELED_ELECTIONS}. */
+function isLabeled({ metadata: { labels = {} } }: Lease): boolean {
   return labels[LEADER_LABEL_LABEL] === ENABLED && labels[ROLE_LABEL] === undefined;
 }

@@ -1,28 +1,29 @@
-import { leaderLabelValue } from '../../../protocol/lease-name.ts';
 import { CollectionWatch } from '../../../kube/informer/collection-watch.ts';
 import { collectionPath, listError } from '../../../kube/lease/lease-list.ts';
 import { asLease } from '../../../kube/lease/lease-shape.ts';
 import { isConflict, isMissing } from '../../../kube/outcome.ts';
 import { errorOf } from '../../../kube/status-error.ts';
-import { Backlog } from '../../work-queue.ts';
-import { bodyOf, type Context } from '../../context.ts';
-import { haveMoved } from './moved-endpoints.ts';
-import { LED_ELECTIONS, LedElections } from './election-store.ts';
+import { leaderLabelValue } from '../../../protocol/lease-name.ts';
 import {
   DELETION_COST,
-  LABELLER,
+  POD_FIELD_MANAGER,
   LEADER_LABEL,
   observedPod,
   type ObservedPod,
 } from '../../cache/observed-pod.ts';
+import { bodyOf, type Context } from '../../context.ts';
+import type { Controller } from '../controller.ts';
 import { holdersOf, type KnownPods } from '../../proofs/holder-identity.ts';
+import { WorkQueue } from '../../work-queue.ts';
+import { LABELED_ELECTIONS, ElectionStore } from './election-store.ts';
+import { haveEndpointsMoved } from './moved-endpoints.ts';
 
 /** Endpoints change within tens of milliseconds, or when the new leader becomes ready. */
 const FIRST_POLL_MS = 50;
-const MOST_POLL_MS = 1_000;
+const MAX_POLL_MS = 1_000;
 /** How long the former leader keeps its label while the new one is not ready. */
-const MOST_OVERLAP_MS = 30_000;
-/** How long a Lease may stay free before somebody takes it. client-go looks every 2 to 4.4 s. */
+const MAX_OVERLAP_MS = 30_000;
+/** How long a released Lease may wait for its next leader. client-go's candidates poll every 2 to 4.4 s. */
 const VACANCY_MS = 5_000;
 /** Deletion cost of the leader's Pod. Other Pods have 0 by default. */
 const COST_OF_LEADER = '1000';
@@ -33,65 +34,65 @@ const COST_OF_LEADER = '1000';
  * leader last. On every change it compares the labels with the leaders and writes the difference by
  * compare-and-swap, so another operator can continue at any point.
  */
-export class LeaderLabels {
-  readonly #parts: Context;
-  readonly #elections: LedElections;
-  readonly #pending: Backlog<string>;
-  /** Namespaces whose elections are known. Before that, a label may look wrong although it is right. */
+export class LeaderLabelController implements Controller<string> {
+  readonly #context: Context;
+  readonly #elections: ElectionStore;
+  readonly #queue: WorkQueue<string>;
+  /** Namespaces whose elections have been listed. Before that, a correct label could be mistaken for a stale one. */
   readonly #listed = new Set<string | undefined>();
-  /** By namespace: each handover from one Pod to another, and since when it lasts. */
+  /** For each namespace, the handovers between Pods that are in progress, and when each began. */
   readonly #overlaps = new Map<string, Map<string, number>>();
-  /** Uids of Pods that have changed on the server, but not yet in our index. */
+  /** UIDs of Pods that have changed on the API server, but not yet in the cache. */
   readonly #outdated = new Set<string>();
 
-  constructor(parts: Context) {
-    this.#parts = parts;
-    this.#pending = new Backlog(parts.clock, { mostTries: Infinity });
-    this.#elections = new LedElections(parts);
+  constructor(context: Context) {
+    this.#context = context;
+    this.#queue = new WorkQueue(context.clock, { maxRetries: Infinity });
+    this.#elections = new ElectionStore(context);
   }
 
-  /** Runs until the signal aborts. The index must know all Pods. */
+  /** Runs until the signal aborts. The Pod cache must be synced. */
   async run(signal: AbortSignal): Promise<void> {
     this.#elections.subscribe((before, after) => {
       const isSame = before?.holder === after?.holder && before?.principal === after?.principal;
-      if (!isSame) this.#look((after ?? before)?.namespace ?? '');
+      if (!isSame) this.#enqueue((after ?? before)?.namespace ?? '');
     });
-    this.#parts.pods.subscribe((before, after) => {
+    this.#context.pods.subscribe((before, after) => {
       const pod = after ?? before;
       if (!pod) return;
-      const isAwaited = this.#outdated.delete(pod.uid);
+      const wasOutdated = this.#outdated.delete(pod.uid);
       const isKnown = before !== undefined && after !== undefined;
-      if (isKnown && !isAwaited && before.leads?.value === after.leads?.value) return;
-      const isLabelled = before?.leads !== undefined || after?.leads !== undefined;
-      const mayMatter = isLabelled || this.#elections.namespaces().has(pod.namespace);
-      if (mayMatter) this.#look(pod.namespace);
+      if (isKnown && !wasOutdated && before.leads?.value === after.leads?.value) return;
+      const isLabeled = before?.leads !== undefined || after?.leads !== undefined;
+      const mayMatter = isLabeled || this.#elections.namespaces().has(pod.namespace);
+      if (mayMatter) this.#enqueue(pod.namespace);
     }, signal);
     await Promise.all([
       this.#elections.run(signal),
-      this.#pending.run(signal, async ([namespace = '']) => {
-        this.#pending.tried(namespace, await this.#label(namespace, signal));
+      this.#queue.run(signal, async ([namespace = '']) => {
+        this.#queue.done(namespace, await this.reconcile(namespace, signal));
       }),
-      ...this.#parts.namespaces.map((namespace) => this.#follow(namespace, signal)),
+      ...this.#context.namespaces.map((namespace) => this.#watchElections(namespace, signal)),
     ]);
   }
 
-  async #follow(namespace: string | undefined, signal: AbortSignal): Promise<void> {
-    const { report, pods } = this.#parts;
+  async #watchElections(namespace: string | undefined, signal: AbortSignal): Promise<void> {
+    const { report, pods } = this.#context;
     const elections = this.#elections;
     const watch = new CollectionWatch(
-      this.#parts,
-      { path: collectionPath(namespace), selector: LED_ELECTIONS },
+      this.#context,
+      { path: collectionPath(namespace), selector: LABELED_ELECTIONS },
       (item) => elections.read(asLease(item)),
       {
         listed: ({ items }) => {
           this.#listed.add(namespace);
-          elections.listed(items, namespace);
-          const labelled = [...pods.all()].filter(({ leads }) => leads !== undefined);
-          for (const pod of labelled) this.#look(pod.namespace);
-          for (const within of elections.namespaces()) this.#look(within);
+          elections.replace(items, namespace);
+          const labeled = [...pods.all()].filter(({ leads }) => leads !== undefined);
+          for (const pod of labeled) this.#enqueue(pod.namespace);
+          for (const within of elections.namespaces()) this.#enqueue(within);
         },
-        written: (election) => elections.written(election),
-        deleted: (election) => elections.deleted(election),
+        written: (election) => elections.update(election),
+        deleted: (election) => elections.delete(election),
         interrupted: (failure) => {
           const error = listError(failure, { namespace }, ['list', 'watch']);
           report({ type: 'failed', what: 'follow elections', error });
@@ -101,13 +102,17 @@ export class LeaderLabels {
     await watch.run(signal);
   }
 
-  #look(namespace: string): void {
+  #enqueue(namespace: string): void {
     const isListed = this.#listed.has(undefined) || this.#listed.has(namespace);
-    if (isListed) this.#pending.add(namespace);
+    if (isListed) this.#queue.add(namespace);
   }
 
-  /** @returns false if something failed and needs another try */
-  async #label(namespace: string, signal: AbortSignal): Promise<boolean> {
+  /**
+   * Makes the Pod labels in the namespace match the current leaders.
+   *
+   * @returns false if a write failed and must be retried
+   */
+  async reconcile(namespace: string, signal: AbortSignal): Promise<boolean> {
     const plan = this.#plan(namespace);
     let isDone = true;
     for (const { pod, value } of plan.set) {
@@ -118,13 +123,13 @@ export class LeaderLabels {
       if (signal.aborted) return true;
       if (successor) {
         const key = `${pod.uid} ${value} ${successor.uid}`;
-        const now = this.#parts.clock.now();
+        const now = this.#context.clock.now();
         const since = this.#overlaps.get(namespace)?.get(key) ?? now;
         overlaps.set(key, since);
         const removal = { pod, value, successor };
-        if (now - since < MOST_OVERLAP_MS && !(await this.#isFollowed(removal, signal))) {
-          const delay = Math.min(MOST_POLL_MS, Math.max(FIRST_POLL_MS, (now - since) / 4));
-          this.#pending.addLater(namespace, delay);
+        if (now - since < MAX_OVERLAP_MS && !(await this.#hasTrafficMoved(removal, signal))) {
+          const delay = Math.min(MAX_POLL_MS, Math.max(FIRST_POLL_MS, (now - since) / 4));
+          this.#queue.addAfter(namespace, delay);
           continue;
         }
       }
@@ -136,49 +141,49 @@ export class LeaderLabels {
   }
 
   #plan(namespace: string): LabelPlan {
-    const { clock, pods, patterns } = this.#parts;
+    const { clock, pods, patterns } = this.#context;
     const known = pods.known(namespace);
     const elections = [...this.#elections.all()]
       .filter((one) => one.namespace === namespace)
       .map((election) => {
         const { name, holder, principal, vacantSince } = election;
         const left = vacantSince === undefined ? 0 : vacantSince + VACANCY_MS - clock.now();
-        if (left > 0) this.#pending.addLater(namespace, left);
+        if (left > 0) this.#queue.addAfter(namespace, left);
         return {
           value: leaderLabelValue(name),
           leader: podOfLeader(holder, principal, known, patterns),
-          isAwaited: left > 0,
+          isRecentlyVacant: left > 0,
         };
       });
     const present = known.pods.filter(({ uid }) => known.isPresent(uid));
     return planLabels(elections, present);
   }
 
-  /** Whether clients of the leader reach the new one. */
-  async #isFollowed(
+  /** Whether traffic reaches the successor, so that the former leader's label can be removed. */
+  async #hasTrafficMoved(
     { pod, value, successor }: { pod: ObservedPod; value: string; successor: ObservedPod },
     signal: AbortSignal,
   ): Promise<boolean> {
-    const { requests, pods } = this.#parts;
+    const { requests, pods } = this.#context;
     if (pods.find(successor.uid)?.leads?.value !== value) return false;
     const move = { value, from: pod.uid, to: successor.uid };
-    const moved = await haveMoved(requests, pod.namespace, move, signal);
+    const moved = await haveEndpointsMoved(requests, pod.namespace, move, signal);
     const what = `read the endpoints of the Services in namespace ${pod.namespace}`;
-    return bodyOf(this.#parts, moved, what, signal) ?? false;
+    return bodyOf(this.#context, moved, what, signal) ?? false;
   }
 
   /**
    * Sets the label, or removes it if `value` is undefined.
    *
-   * @returns false if that failed and needs another try
+   * @returns false if the write failed and must be retried
    */
   async #write(pod: ObservedPod, value: string | undefined, signal: AbortSignal): Promise<boolean> {
-    const { requests, pods, report } = this.#parts;
+    const { requests, pods, report } = this.#context;
     const { namespace, name, uid, resourceVersion } = pod;
     const written = await requests.request({
       method: 'PATCH',
       path: `/api/v1/namespaces/${namespace}/pods/${name}`,
-      query: { fieldManager: LABELLER },
+      query: { fieldManager: POD_FIELD_MANAGER },
       body: {
         metadata: {
           uid,
@@ -192,7 +197,7 @@ export class LeaderLabels {
     });
     if (written.kind === 'done') {
       const now = observedPod(written.body);
-      if (now) pods.answered(now);
+      if (now) pods.updateFromResponse(now);
       const change = value === undefined ? 'removed' : 'set';
       const election = value ?? pod.leads?.value ?? '';
       report({ type: 'leader-label', change, namespace, pod: name, election });
@@ -200,7 +205,7 @@ export class LeaderLabels {
     }
     if (isMissing(written) || signal.aborted) return true;
     if (isConflict(written)) {
-      // The watch will report the change, or has just reported it.
+      // The cached Pod is stale. The watch will deliver the new state, or just has.
       this.#outdated.add(uid);
       return false;
     }
@@ -210,59 +215,59 @@ export class LeaderLabels {
   }
 }
 
-/** Keeps a deletion cost that somebody else has set. */
+/** Returns the patch for the deletion cost annotation. A cost that another client has set is left unchanged. */
 function costOf({ deletionCost }: ObservedPod, leads: boolean): Record<string, string | null> {
   if (leads) return deletionCost === undefined ? { [DELETION_COST]: COST_OF_LEADER } : {};
   return deletionCost === 'ours' ? { [DELETION_COST]: null } : {};
 }
 
-export interface LabelledElection {
+export interface LabeledElection {
   readonly value: string;
-  /** Undefined if nobody leads, or if the leader's Pod is not known. */
+  /** Undefined if there is no leader, or if the leader's Pod is unknown. */
   readonly leader: ObservedPod | undefined;
-  /** Nobody leads at the moment. The former leader keeps its label, as somebody may take over soon. */
-  readonly isAwaited?: boolean;
+  /** The Lease became free recently. The former leader keeps its label, because a candidate may take over soon. */
+  readonly isRecentlyVacant?: boolean;
 }
 
 interface Removal {
   readonly pod: ObservedPod;
   readonly value: string;
-  /** The Pod that gets the label instead. This one keeps it until clients can reach the successor. */
+  /** The Pod that gets the label instead. `pod` keeps the label until clients can reach the successor. */
   readonly successor: ObservedPod | undefined;
 }
 
-/** What to write so that exactly the leaders are labelled. */
+/** The writes that leave the label on the leaders' Pods and on no others. */
 interface LabelPlan {
   readonly set: readonly { readonly pod: ObservedPod; readonly value: string }[];
   readonly remove: readonly Removal[];
 }
 
 /**
- * Compares the labels of the Pods in a namespace with the leaders. A Pod that leads several
- * elections gets the label of one: the one it already has, or the first by name. The operator
- * removes labels of other elections only if it has written them.
+ * Compares the labels of the Pods in a namespace with the leaders. A Pod that leads several elections keeps the label
+ * it already has, or gets that of the first election by name. The label of an unknown election is removed only if the
+ * operator wrote it.
  */
 export function planLabels(
-  elections: readonly LabelledElection[],
+  elections: readonly LabeledElection[],
   pods: readonly ObservedPod[],
 ): LabelPlan {
-  const due = new Map<string, string>();
+  const desired = new Map<string, string>();
   for (const { value, leader } of elections.toSorted((a, b) => (a.value < b.value ? -1 : 1))) {
     if (!leader) continue;
-    if (leader.leads?.value === value || !due.has(leader.uid)) due.set(leader.uid, value);
+    if (leader.leads?.value === value || !desired.has(leader.uid)) desired.set(leader.uid, value);
   }
   const set: { pod: ObservedPod; value: string }[] = [];
   const remove: Removal[] = [];
   for (const pod of pods) {
-    const value = due.get(pod.uid);
+    const value = desired.get(pod.uid);
     const label = pod.leads;
     if (value !== undefined) {
       if (label?.value !== value) set.push({ pod, value });
     } else if (label) {
       const election = elections.find((one) => one.value === label.value);
-      if (election ? election.isAwaited : !label.isOurs) continue;
+      if (election ? election.isRecentlyVacant : !label.isOurs) continue;
       const leader = election?.leader;
-      const successor = leader && due.get(leader.uid) === label.value ? leader : undefined;
+      const successor = leader && desired.get(leader.uid) === label.value ? leader : undefined;
       remove.push({ pod, value: label.value, successor });
     }
   }

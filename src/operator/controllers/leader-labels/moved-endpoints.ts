@@ -18,15 +18,15 @@ interface EndpointSlice extends Listable {
 }
 
 /**
- * Whether clients of the leader still reach one when the Pod `from` loses the label: each Service
- * that selects this label value either does not route to `from`, or routes to the Pod `to` as well.
- * Sends one LIST for the Services, and one for the EndpointSlices of each such Service.
+ * Whether the Pod `from` can lose the leader label without an outage: each Service that selects this label value either
+ * does not route to `from`, or also routes to the Pod `to`. Sends one LIST for the Services, and one for the
+ * EndpointSlices of each such Service.
  *
  * @param value - the value of the leader label
- * @param from - uid of the Pod that led
- * @param to - uid of the Pod that leads
+ * @param from - UID of the former leader's Pod
+ * @param to - UID of the new leader's Pod
  */
-export async function haveMoved(
+export async function haveEndpointsMoved(
   requests: Requests,
   namespace: string,
   { value, from, to }: { value: string; from: string; to: string },
@@ -76,7 +76,7 @@ function isReady({ conditions }: Endpoint): boolean {
   return conditions?.ready ?? true;
 }
 
-/** A Pod that is being deleted is not ready, but it serves as long as there is no other one. */
+/** A terminating Pod is not ready, but still receives traffic while the Service has no other endpoint. */
 function isServing(endpoint: Endpoint): boolean {
   return endpoint.conditions?.serving ?? isReady(endpoint);
 }

@@ -1,20 +1,22 @@
-import { mapSome } from '../../../util/map-some.ts';
+import { settleLock } from '../../../admin/repair/revoke.ts';
+import { foundBy } from '../../../kube/status-error.ts';
 import { FORMAT_VERSION, type Entry } from '../../../protocol/entry.ts';
 import { lockDelayOf } from '../../../protocol/lock-delay.ts';
 import { parseRecord } from '../../../protocol/record.ts';
-import { foundBy } from '../../../kube/status-error.ts';
-import { settleLock } from '../../../admin/repair/revoke.ts';
-import { briefly, type Context } from '../../context.ts';
-import type { Proof } from '../../proofs/death.ts';
-import { sessionKey, type IndexedLock, type SessionRef } from '../../cache/lock-store.ts';
+import { mapSome } from '../../../util/map-some.ts';
+import { sessionKey, type CachedLock, type SessionRef } from '../../cache/lock-store.ts';
 import { keyOfName } from '../../cache/store.ts';
+import { failFastContext, type Context } from '../../context.ts';
 import { lockRef } from '../../events/report.ts';
+import type { Proof } from '../../proofs/death.ts';
 
-/** Dead sessions to remember. The locks of a forgotten one are left to their waiters. */
-const MOST_REMEMBERED = 5_000;
-/** How long a death counts after the lock-delay. A restore of etcd may have revived the session. */
+/** How many dead sessions to remember. The locks of a forgotten session are settled by their waiters. */
+const MAX_DEAD_SESSIONS = 5_000;
+/**
+ * How long after the lock-delay a session still counts as dead. Limited because an etcd restore may revive the session.
+ */
 const FORGOTTEN_AFTER_MS = 3_600_000;
-/** Locks of one session to settle at a time. A process may hold a thousand. */
+/** How many locks of one session are settled concurrently. A process may hold a thousand. */
 const CONCURRENCY = 4;
 
 interface Death {
@@ -22,105 +24,108 @@ interface Death {
   readonly proof: Proof | undefined;
   /** By our clock. */
   readonly reportedAt: number;
-  /** Whether the session is blank or missing. Until then it is granted nothing, but keeps what it holds. */
+  /** Whether the session is revoked or missing. Until then it gets no new locks, but keeps those that it holds. */
   isFinal: boolean;
   finalSince: number;
 }
 
-interface Settling {
-  readonly lasts: Promise<boolean>;
-  /** Settles the lock again after that, as more may have become known since it started. */
+interface SettleRun {
+  readonly result: Promise<boolean>;
+  /** A follow-up run, queued because more sessions may have died since this run started. */
   next: Promise<boolean> | undefined;
 }
 
-/** Removes dead sessions from their locks and grants these to the next waiters, by the same function as all others. */
+/**
+ * Removes dead sessions from locks and grants the locks to the next waiters, with the same `settle` function as
+ * clients.
+ */
 export class Settler {
-  readonly #parts: Pick<Context, 'apiOf' | 'clock' | 'index' | 'report'>;
+  readonly #context: Pick<Context, 'apiOf' | 'clock' | 'lockStore' | 'report'>;
   readonly #dead = new Map<string, Death>();
-  /** Entries whose session has been missing for its TTL. */
-  readonly #void = new Set<string>();
-  readonly #settling = new Map<string, Settling>();
+  /** Entries whose session has been missing for a full TTL. */
+  readonly #orphaned = new Set<string>();
+  readonly #settling = new Map<string, SettleRun>();
 
-  constructor(parts: Pick<Context, 'apiOf' | 'clock' | 'index' | 'report'>) {
-    this.#parts = parts;
+  constructor(context: Pick<Context, 'apiOf' | 'clock' | 'lockStore' | 'report'>) {
+    this.#context = context;
   }
 
-  /** The session is about to be revoked. No lock is granted to it any more, but it keeps what it holds. */
-  isDying(session: SessionRef, proof: Proof | undefined): Death {
+  /** Records that the session is about to be revoked. It gets no new locks, but keeps those that it holds. */
+  markDying(session: SessionRef, proof: Proof | undefined): Death {
     const key = sessionKey(session);
     const known = this.#dead.get(key);
     if (known) return known;
-    const reportedAt = this.#parts.clock.now();
+    const reportedAt = this.#context.clock.now();
     const death = { session, proof, reportedAt, isFinal: false, finalSince: reportedAt };
     this.#dead.set(key, death);
     const [oldest = ''] = this.#dead.keys();
-    if (this.#dead.size > MOST_REMEMBERED) this.#dead.delete(oldest);
+    if (this.#dead.size > MAX_DEAD_SESSIONS) this.#dead.delete(oldest);
     return death;
   }
 
-  /** The session was not revoked after all. */
-  isAlive(session: SessionRef): void {
+  /** Undoes {@link markDying} if the session was not revoked after all. */
+  markAlive(session: SessionRef): void {
     const key = sessionKey(session);
     if (this.#dead.get(key)?.isFinal === false) this.#dead.delete(key);
   }
 
-  isDead(session: SessionRef, proof: Proof | undefined): void {
-    const death = this.isDying(session, proof);
-    if (!death.isFinal) death.finalSince = this.#parts.clock.now();
+  markDead(session: SessionRef, proof: Proof | undefined): void {
+    const death = this.markDying(session, proof);
+    if (!death.isFinal) death.finalSince = this.#context.clock.now();
     death.isFinal = true;
   }
 
-  /** Whether the session is known to be dead. Then others report its lost locks, with the proof. */
+  /** Whether the session is known to be dead. If so, the settler reports its lost locks, with the proof. */
   isKnownDead(session: SessionRef): boolean {
     return this.#dead.has(sessionKey(session));
   }
 
-  /** Whether the lock names a dead session and has to be settled. */
-  concerns(lock: IndexedLock): boolean {
+  /** Whether the lock has an entry of a dead session and must be settled. */
+  needsSettling(lock: CachedLock): boolean {
     return this.#dead.size > 0 && this.#deathIn(lock) !== undefined;
   }
 
   /**
-   * Settles all locks of the session. Those that somebody waits for go first.
+   * Settles all locks of the session, starting with those that have waiters.
    *
    * @returns whether all were settled
    */
   async settleLocksOf(session: SessionRef): Promise<boolean> {
-    const awaited = (lock: IndexedLock): number => (lock.queue.length > 0 ? 0 : 1);
-    const locks = this.#parts.index.locksOf(session).sort((a, b) => awaited(a) - awaited(b));
+    const awaited = (lock: CachedLock): number => (lock.queue.length > 0 ? 0 : 1);
+    const locks = this.#context.lockStore.locksOf(session).sort((a, b) => awaited(a) - awaited(b));
     const results = await mapSome(locks, CONCURRENCY, (lock) => this.settle(lock));
     return results.every(Boolean);
   }
 
   /**
-   * Settles one lock. Runs once at a time for each lock, and reports its errors.
+   * Settles one lock and reports any error. Runs for the same lock never overlap.
    *
    * @returns whether the lock was settled
    */
-  settle(lock: IndexedLock): Promise<boolean> {
+  settle(lock: CachedLock): Promise<boolean> {
     const running = this.#settling.get(keyOfName(lock));
     if (!running) return this.#begin(lock);
-    // The running one may have read the lock before this death was known. So settle it once more.
-    running.next ??= running.lasts.then(() => this.#begin(lock));
+    // The current run may have read the lock before this session was known to be dead, so run once more afterwards.
+    running.next ??= running.result.then(() => this.#begin(lock));
     return running.next;
   }
 
-  #begin(lock: IndexedLock): Promise<boolean> {
+  #begin(lock: CachedLock): Promise<boolean> {
     const key = keyOfName(lock);
-    const lasts = this.#settle(lock)
+    const result = this.#settle(lock)
       .then(() => true)
       .catch((error: unknown) => {
         const what = `settle lock ${lock.name} in namespace ${lock.namespace}`;
-        this.#parts.report({ type: 'failed', what, error });
+        this.#context.report({ type: 'failed', what, error });
         return false;
       })
       .finally(() => {
-        // Otherwise the next run has replaced this one in the map.
+        // If a follow-up run is queued, it replaces this run in the map.
         if (settling.next === undefined) this.#settling.delete(key);
       });
-    const settling: Settling = { lasts, next: undefined };
+    const settling: SettleRun = { result, next: undefined };
     this.#settling.set(key, settling);
-    return lasts;
+    return result;
   }
 
   /**
@@ -128,25 +133,25 @@ export class Settler {
    *
    * @returns whether the lock was settled
    */
-  async drop(lock: IndexedLock, attempts: readonly string[]): Promise<boolean> {
-    const keys = attempts.map((id) => voidKey(lock, id));
-    for (const key of keys) this.#void.add(key);
+  async drop(lock: CachedLock, attempts: readonly string[]): Promise<boolean> {
+    const keys = attempts.map((id) => entryKey(lock, id));
+    for (const key of keys) this.#orphaned.add(key);
     const isSettled = await this.settle(lock);
-    for (const key of keys) this.#void.delete(key);
+    for (const key of keys) this.#orphaned.delete(key);
     return isSettled;
   }
 
-  async #settle(lock: IndexedLock): Promise<void> {
+  async #settle(lock: CachedLock): Promise<void> {
     const { namespace, name, holders } = lock;
-    const { apiOf, clock, report } = this.#parts;
+    const { apiOf, clock, report } = this.#context;
     const api = apiOf(namespace);
     const read = foundBy(await api.get(name), `lock ${name}`);
     if (!read) return;
     const record = parseRecord(read.body);
-    const goes = (one: Entry): boolean => this.#goes(lock, one);
-    const dropped = [...record.holders, ...record.queue].filter(goes);
+    const shouldRemove = (one: Entry): boolean => this.#shouldRemove(lock, one);
+    const dropped = [...record.holders, ...record.queue].filter(shouldRemove);
     if (dropped.length === 0) return;
-    const state = await settleLock(briefly(api, clock), record, goes);
+    const state = await settleLock(failFastContext(api, clock), record, shouldRemove);
     const death = dropped
       .map((entry) => this.#deathOf(namespace, entry))
       .find((one) => one !== undefined);
@@ -162,18 +167,21 @@ export class Settler {
     });
   }
 
-  #goes(lock: IndexedLock, entry: Entry): boolean {
-    // This version never removes entries of a newer one.
+  #shouldRemove(lock: CachedLock, entry: Entry): boolean {
+    // Entries of a newer format version are never removed.
     if (entry.version > FORMAT_VERSION) return false;
-    if (this.#void.has(voidKey(lock, entry.id))) return true;
+    if (this.#orphaned.has(entryKey(lock, entry.id))) return true;
     const death = this.#deathOf(lock.namespace, entry);
-    // `seen` marks a waiter. A dying session loses its place in queues, but not its locks.
-    return death !== undefined && (this.#isOver(death, entry) || entry.seen !== undefined);
+    // Only waiters have `seen`. A dying session is removed from queues, but keeps the locks that it holds.
+    return death !== undefined && (this.#isLockDelayOver(death, entry) || entry.seen !== undefined);
   }
 
   /** Whether the entry's lock-delay has passed. If not, the next sweep settles the lock. */
-  #isOver({ isFinal, finalSince }: Death, entry: Pick<Entry, 'lockDelay' | 'seen'>): boolean {
-    return isFinal && this.#parts.clock.now() - finalSince >= lockDelayOf(entry);
+  #isLockDelayOver(
+    { isFinal, finalSince }: Death,
+    entry: Pick<Entry, 'lockDelay' | 'seen'>,
+  ): boolean {
+    return isFinal && this.#context.clock.now() - finalSince >= lockDelayOf(entry);
   }
 
   #deathOf(
@@ -184,21 +192,21 @@ export class Settler {
     const key = sessionKey({ namespace, name, uid });
     const death = this.#dead.get(key);
     if (!death?.isFinal) return death;
-    const countedFor = this.#parts.clock.now() - death.finalSince - lockDelayOf(entry);
+    const countedFor = this.#context.clock.now() - death.finalSince - lockDelayOf(entry);
     if (countedFor >= FORGOTTEN_AFTER_MS) this.#dead.delete(key);
     return this.#dead.get(key);
   }
 
-  #deathIn({ namespace, holders, queue }: IndexedLock): Death | undefined {
+  #deathIn({ namespace, holders, queue }: CachedLock): Death | undefined {
     for (const entry of [...holders, ...queue]) {
       const death = this.#deathOf(namespace, entry);
-      if (death && !entry.isNewer && this.#isOver(death, entry)) return death;
+      if (death && !entry.isNewer && this.#isLockDelayOver(death, entry)) return death;
     }
     return undefined;
   }
 }
 
-/** Includes the lock, as anybody can copy the id of an entry into another lock. */
-function voidKey(lock: IndexedLock, id: string): string {
+/** The key includes the lock, because an entry ID can be copied into another lock. */
+function entryKey(lock: CachedLock, id: string): string {
   return `${keyOfName(lock)}/${id}`;
 }

@@ -1,114 +1,128 @@
-import { POD_UID_LABEL, ROLE_LABEL, type Lease } from '../../../protocol/lease.ts';
 import { revokeIf } from '../../../admin/repair/revoke.ts';
-import { exceptOneRenewal, verdictOn, type Proof } from '../../proofs/death.ts';
-import { Backlog, ReclaimQueue } from '../../work-queue.ts';
-import { briefly, listLeases, type Context } from '../../context.ts';
-import type { ObservedPod } from '../../cache/observed-pod.ts';
+import { POD_UID_LABEL, ROLE_LABEL, type Lease } from '../../../protocol/lease.ts';
 import type { SessionRef } from '../../cache/lock-store.ts';
+import type { ObservedPod } from '../../cache/observed-pod.ts';
+import { failFastContext, listLeases, type Context } from '../../context.ts';
+import type { Controller } from '../controller.ts';
 import { doubtAbout } from '../../events/report.ts';
+import { exceptOneRenewal, verdictOn, type Proof } from '../../proofs/death.ts';
+import { WorkQueue } from '../../work-queue.ts';
+import { RevocationQueue } from './revocation-queue.ts';
 
-/** Pods in one selector. They use half of the allowed length of a URL. */
-const MOST_PODS_A_LIST = 50;
+/** Maximum number of Pod UIDs in one label selector. They fill half of the allowed URL length. */
+const MAX_PODS_PER_LIST = 50;
 
-/** A session whose container has ended by the clock of its node. */
+/** A session whose container has terminated according to the node's clock. That alone is not yet proof of death. */
 export interface Suspect {
   readonly lease: Lease;
   readonly pod: ObservedPod;
 }
 
-/** A session whose process has ended, with the proof. */
-interface Victim extends Suspect {
+/** A session whose process is proven dead. */
+interface DeadSession extends Suspect {
   readonly session: SessionRef;
   readonly proof: Proof;
-  /** Whether the operator saw the end when it was reported. If not, silence is part of the proof. */
-  readonly isHeard: boolean;
+  /**
+   * Whether the watch delivered the first report of the termination. If not, the proof also relies on missed renewals.
+   */
+  readonly isObserved: boolean;
 }
 
 /**
- * Revokes the sessions of processes that have ended, and settles their locks. Every write is a
- * compare-and-swap towards a state that depends only on what is stored. So it does no harm if two
- * operators do the same, or one does it again after a restart.
+ * Revokes the sessions of terminated containers, and settles their locks. Every write is a compare-and-swap whose
+ * result depends only on the stored state. So it is safe for two replicas to do the same work, or for one to repeat it
+ * after a restart.
  */
-export class Reclaimer {
-  readonly #parts: Context;
-  readonly #queue: ReclaimQueue;
-  /** Pods with a container that has ended and was not looked into yet. */
-  readonly #pending: Backlog<ObservedPod>;
+export class SessionController implements Controller<readonly ObservedPod[]> {
+  readonly #context: Context;
+  readonly #revocations: RevocationQueue;
+  /** Pods with a container termination that has not been reconciled yet. */
+  readonly #queue: WorkQueue<ObservedPod>;
+  /** The writes that {@link reconcile} has started and that have not finished. */
+  readonly #inFlight = new Set<Promise<void>>();
 
-  constructor(parts: Context) {
-    this.#parts = parts;
-    this.#queue = new ReclaimQueue(parts.clock);
-    this.#pending = new Backlog(parts.clock, {
+  constructor(context: Context) {
+    this.#context = context;
+    this.#revocations = new RevocationQueue(context.clock);
+    this.#queue = new WorkQueue(context.clock, {
       keyOf: ({ uid }) => uid,
       laneOf: ({ namespace }) => namespace,
     });
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    this.#parts.pods.onEnd((pod) => this.#pending.add(pod), signal);
-    const writing = new Set<Promise<void>>();
-    // Only writes wait for their turn. Reads start at once.
-    const reclaim = async (pods: readonly ObservedPod[]): Promise<void> => {
-      for (let from = 0; from < pods.length; from += MOST_PODS_A_LIST) {
-        const some = pods.slice(from, from + MOST_PODS_A_LIST);
-        const victims = await this.#victimsOf(some, signal);
-        const lasts = this.#reclaimThoseOf(some, victims, signal).finally(() =>
-          writing.delete(lasts),
-        );
-        writing.add(lasts);
-      }
-    };
-    await Promise.all([this.#queue.run(signal), this.#pending.run(signal, reclaim)]);
-    await Promise.all(writing);
+    this.#context.pods.onTermination((pod) => this.#queue.add(pod), signal);
+    await Promise.all([
+      this.#revocations.run(signal),
+      this.#queue.run(signal, (pods) => this.reconcile(pods, signal)),
+    ]);
+    await Promise.all(this.#inFlight);
   }
 
   /**
-   * Revokes these sessions and settles their locks, while {@link run} runs. They share one queue with all others.
+   * Lists the sessions of these Pods and queues the dead ones for revocation. It does not wait for the rate-limited
+   * writes, so that the next batch can be read at once.
    *
-   * @returns those that could not be revoked, or whose locks could not be settled
+   * @param pods - all in one namespace
    */
-  async reclaim(victims: readonly Victim[], signal: AbortSignal): Promise<Victim[]> {
-    // The next leader looks at all sessions.
+  async reconcile(pods: readonly ObservedPod[], signal: AbortSignal): Promise<void> {
+    for (let from = 0; from < pods.length; from += MAX_PODS_PER_LIST) {
+      const batch = pods.slice(from, from + MAX_PODS_PER_LIST);
+      const deadSessions = await this.#listDeadSessions(batch, signal);
+      const writes = this.#reclaimAndRequeue(batch, deadSessions, signal).finally(() =>
+        this.#inFlight.delete(writes),
+      );
+      this.#inFlight.add(writes);
+    }
+  }
+
+  /**
+   * Queues these sessions for revocation and settles their locks. Requires {@link run} to be running.
+   *
+   * @returns the sessions that could not be revoked, or whose locks could not be settled
+   */
+  async reclaim(deadSessions: readonly DeadSession[], signal: AbortSignal): Promise<DeadSession[]> {
+    // The next leader sweeps all sessions.
     if (signal.aborted) return [];
-    const { index, settler } = this.#parts;
-    // All of them are proven dead. So none may be granted a lock while it waits for its turn.
-    for (const { session, proof } of victims) settler.isDying(session, proof);
+    const { lockStore, settler } = this.#context;
+    // These sessions are proven dead, so they must not be granted a lock while they are queued.
+    for (const { session, proof } of deadSessions) settler.markDying(session, proof);
     const results = await Promise.all(
-      victims.map((victim) =>
-        this.#queue.add({
-          namespace: victim.session.namespace,
-          awaitedSince: index.oldestWaiter(victim.session),
-          run: () => this.#reclaimOne(victim),
+      deadSessions.map((dead) =>
+        this.#revocations.add({
+          namespace: dead.session.namespace,
+          awaitedSince: lockStore.oldestWaiter(dead.session),
+          run: () => this.#reclaimOne(dead),
         }),
       ),
     );
-    return victims.filter((_, at) => results[at] === false);
+    return deadSessions.filter((_, at) => results[at] === false);
   }
 
-  async #reclaimOne(victim: Victim): Promise<boolean> {
-    const { lease, session, pod, proof, isHeard } = victim;
-    const { apiOf, clock, pods, settler, report } = this.#parts;
+  async #reclaimOne(dead: DeadSession): Promise<boolean> {
+    const { lease, session, pod, proof, isObserved } = dead;
+    const { apiOf, clock, pods, settler, report } = this.#context;
     const startedAt = clock.now();
     const mayRevoke = exceptOneRenewal(lease, (renewed) => {
-      const look = { serverTime: undefined, ttl: Infinity };
-      return verdictOn(pods.find(pod.uid) ?? pod, renewed, look)?.kind === 'dead';
+      const facts = { serverTime: undefined, ttl: Infinity };
+      return verdictOn(pods.find(pod.uid) ?? pod, renewed, facts)?.kind === 'dead';
     });
     try {
-      const workshop = briefly(apiOf(session.namespace), clock);
-      const { kind } = await revokeIf(workshop, lease, mayRevoke);
+      const casContext = failFastContext(apiOf(session.namespace), clock);
+      const { kind } = await revokeIf(casContext, lease, mayRevoke);
       const tookMs = clock.now() - startedAt;
       if (kind === 'revoked') {
         report({ type: 'revoked', session, by: 'container-terminated', proof, tookMs });
       } else if (kind === 'revived') {
-        settler.isAlive(session);
+        settler.markAlive(session);
         report(doubtAbout(lease, 'end', proof));
         return true;
-      } else if (kind === 'foreign' || (kind === 'gone' && !isHeard)) {
-        // Its owner may have renewed it until it was deleted. {@link MissingSessions} takes care of that.
-        settler.isAlive(session);
+      } else if (kind === 'foreign' || (kind === 'gone' && !isObserved)) {
+        // A deleted session may have been renewed right up to its deletion. {@link MissingSessions} handles it.
+        settler.markAlive(session);
         return true;
       }
-      settler.isDead(session, proof);
+      settler.markDead(session, proof);
       return await settler.settleLocksOf(session);
     } catch (error) {
       report({ type: 'failed', what: `revoke session ${session.name}`, error });
@@ -116,25 +130,29 @@ export class Reclaimer {
     }
   }
 
-  /** @param victims - undefined if they could not be read */
-  async #reclaimThoseOf(
+  /** @param deadSessions - undefined if the sessions could not be listed */
+  async #reclaimAndRequeue(
     pods: readonly ObservedPod[],
-    victims: readonly Victim[] | undefined,
+    deadSessions: readonly DeadSession[] | undefined,
     signal: AbortSignal,
   ): Promise<void> {
-    const left = victims && (await this.reclaim(victims, signal));
-    const failed = new Set(left?.map(({ pod }) => pod.uid));
+    const unfinished = deadSessions && (await this.reclaim(deadSessions, signal));
+    const failed = new Set(unfinished?.map(({ pod }) => pod.uid));
     for (const pod of pods) {
-      // After a few tries it is left to the next sweep of {@link Housekeeping}.
-      this.#pending.tried(pod, left !== undefined && !failed.has(pod.uid));
+      // After the last retry, the Pod is left to the next sweep of the garbage collector.
+      this.#queue.done(pod, unfinished !== undefined && !failed.has(pod.uid));
     }
   }
 
-  /** @param pods - of one namespace */
-  async #victimsOf(
+  /**
+   * Lists the sessions of these Pods and returns the dead ones, or undefined if the LIST failed.
+   *
+   * @param pods - all in one namespace
+   */
+  async #listDeadSessions(
     pods: readonly ObservedPod[],
     signal: AbortSignal,
-  ): Promise<Victim[] | undefined> {
+  ): Promise<DeadSession[] | undefined> {
     const byUid = new Map(pods.map((pod) => [pod.uid, pod]));
     const uids = [...byUid.keys()].join(',');
     const selector = `${ROLE_LABEL}=session,${POD_UID_LABEL} in (${uids})`;
@@ -143,32 +161,38 @@ export class Reclaimer {
       const pod = byUid.get(lease.metadata.labels?.[POD_UID_LABEL] ?? '');
       return pod && { lease, pod };
     };
-    const listed = await listLeases(this.#parts, 'read the sessions of Pods', scope, keep, signal);
+    const listed = await listLeases(
+      this.#context,
+      'read the sessions of Pods',
+      scope,
+      keep,
+      signal,
+    );
     return listed && this.judge(listed.leases, listed.serverTime);
   }
 
   /**
-   * Returns the sessions whose process has ended. Reports the doubtful ones, and plans another look
-   * at those that it is too early to judge.
+   * Returns the sessions that are proven dead. Reports those where the clocks disagree, and requeues the Pod if it is
+   * too early to decide.
    *
-   * @param serverTime - the server's clock when it returned the sessions
+   * @param serverTime - the API server's time when it returned the sessions
    */
-  judge(suspects: readonly Suspect[], serverTime: number | undefined): Victim[] {
-    const { index, pods, report } = this.#parts;
-    const victims: Victim[] = [];
+  judge(suspects: readonly Suspect[], serverTime: number | undefined): DeadSession[] {
+    const { lockStore, pods, report } = this.#context;
+    const deadSessions: DeadSession[] = [];
     for (const { lease, pod: before } of suspects) {
-      // The watch may have reported a newer state of the Pod, which may contradict that end.
+      // Use the latest cached state of the Pod, which may contradict the termination.
       const pod = pods.find(before.uid) ?? before;
       const { name, namespace = '', uid = '' } = lease.metadata;
       const session = { name, namespace, uid };
-      // Others may have shortened the TTL in the Lease.
-      const said = (lease.spec?.leaseDurationSeconds ?? Infinity) * 1_000;
-      const ttl = Math.max(said, index.longestTtl(session));
+      // Another client may have shortened the TTL in the Lease.
+      const statedTtl = (lease.spec?.leaseDurationSeconds ?? Infinity) * 1_000;
+      const ttl = Math.max(statedTtl, lockStore.longestTtl(session));
       const verdict = verdictOn(pod, lease, { serverTime, ttl });
-      if (verdict?.kind === 'dead') victims.push({ ...verdict, lease, session, pod });
-      else if (verdict?.kind === 'early') this.#pending.addLater(pod, verdict.wait);
+      if (verdict?.kind === 'dead') deadSessions.push({ ...verdict, lease, session, pod });
+      else if (verdict?.kind === 'early') this.#queue.addAfter(pod, verdict.wait);
       else if (verdict) report(doubtAbout(lease, verdict.why, verdict.proof));
     }
-    return victims;
+    return deadSessions;
   }
 }

@@ -6,7 +6,7 @@ export const operator: Rules = {
     without:
       'A kubelet reports the end of a container that it has lost sight of, while the process runs.',
     file: 'src/operator/cache/observed-pod.ts',
-    find: '|| !isSeen(terminated)',
+    find: '|| !isObservedExit(terminated)',
     replace: '',
     shownBy: { test: 'test/standalone/unit/operator-death.test.ts' },
   },
@@ -48,8 +48,8 @@ export const operator: Rules = {
     without:
       "The node's clock was set back, so a process that began after the end seems to have begun before it.",
     file: 'src/operator/proofs/death.ts',
-    find: 'written <= stored + MOST_AHEAD_MS && written >= stored - latency',
-    replace: 'written <= stored + MOST_AHEAD_MS * 1e9 && written >= stored - latency * 1e9',
+    find: 'written <= stored + MAX_AHEAD_MS && written >= stored - latency',
+    replace: 'written <= stored + MAX_AHEAD_MS * 1e9 && written >= stored - latency * 1e9',
     shownBy: { test: 'test/standalone/unit/operator-death.test.ts' },
   },
   'operator-forgets-renewals': {
@@ -73,7 +73,7 @@ export const operator: Rules = {
     rule: 'Each process that settles counts it',
     without: 'The operator passes on the locks of a dead holder before their lock-delay is over.',
     file: 'src/operator/controllers/locks/settler.ts',
-    find: 'isFinal && this.#parts.clock.now() - finalSince >= lockDelayOf(entry)',
+    find: 'isFinal && this.#context.clock.now() - finalSince >= lockDelayOf(entry)',
     replace: 'isFinal',
     shownBy: { test: 'test/standalone/unit/operator-settler.test.ts' },
   },

@@ -1,0 +1,185 @@
+import { CollectionWatch } from '../../kube/informer/collection-watch.ts';
+import type { Collection, Listable } from '../../kube/informer/collection.ts';
+import { collectionPath, listError } from '../../kube/lease/lease-list.ts';
+import { asLease } from '../../kube/lease/lease-shape.ts';
+import { errorOf } from '../../kube/status-error.ts';
+import { ROLE_LABEL } from '../../protocol/lease.ts';
+import { STATE_ROLE } from '../../protocol/state.ts';
+import { unlessAborted } from '../../util/abort.ts';
+import type { Context } from '../context.ts';
+import { cachedJob, type CachedJob } from './cached-job.ts';
+import { HolderChanges } from './holder-changes.ts';
+import { cachedLock, LockStore, type CachedLock } from './lock-store.ts';
+import { observedPod } from './observed-pod.ts';
+import { PodStore } from './pod-store.ts';
+import { Store, keyOfName, type NamespacedName } from './store.ts';
+import { StuckQueues } from './stuck-queues.ts';
+
+const LOCKS_AND_JOBS = `${ROLE_LABEL} in (lock,${STATE_ROLE})`;
+
+interface CacheOptions extends Pick<
+  Context,
+  'requests' | 'clock' | 'random' | 'namespaces' | 'report'
+> {
+  /** The number of TTLs after which a queue that has not moved counts as stuck; never if 0. */
+  readonly stuckAfter: number;
+}
+
+/** Statistics of one watch, or of all watches of one resource. */
+export interface WatchHealth {
+  /** Pods, or the Leases of locks and jobs. */
+  readonly kind: 'pods' | 'leases';
+  /** When the watch last received data, in milliseconds since the epoch; 0 if never. */
+  receivedAt: number;
+  /** How often all objects were listed. */
+  lists: number;
+  /** How often a watch ended with an error. */
+  interruptions: number;
+  /** Set by a 403 response, and cleared when the watch receives data again. */
+  isForbidden: boolean;
+}
+
+/** The methods of a store that an informer calls. */
+type StoreWriter<Item extends NamespacedName> = Pick<Store<Item>, 'replace' | 'update' | 'delete'>;
+
+/**
+ * The stores that all controllers share, and the informers that fill them. Each watched namespace has one informer for
+ * Pods, and one for the Leases of locks and jobs. Sessions are not cached, because every renewal would be an event.
+ */
+export class Cache {
+  readonly pods = new PodStore();
+  readonly locks = new LockStore();
+  readonly jobs = new Store<CachedJob>();
+  readonly holderChanges: HolderChanges;
+  readonly stuck: StuckQueues;
+  readonly watches: WatchHealth[] = [];
+  readonly #options: CacheOptions;
+  readonly #synced = Promise.withResolvers<undefined>();
+  readonly #unsynced = new Set<Collection>();
+  #isSynced = false;
+
+  constructor(options: CacheOptions) {
+    this.#options = options;
+    this.holderChanges = new HolderChanges(options.clock);
+    this.stuck = new StuckQueues(options.clock, options.stuckAfter);
+    this.locks.subscribe((before, after, isAfterGap) => {
+      this.stuck.changed(before, after);
+      // Skip the initial list: the waits and holds in it began at an unknown time.
+      if (this.#isSynced) this.holderChanges.changed(before, after, isAfterGap);
+    });
+  }
+
+  /** Whether every informer has completed its initial list. */
+  get synced(): boolean {
+    return this.#isSynced;
+  }
+
+  /** Resolves when the cache is synced, or when the signal aborts. */
+  waitForSync(signal: AbortSignal): Promise<undefined> {
+    return unlessAborted(this.#synced.promise, signal);
+  }
+
+  /** Runs the informers until the signal aborts. */
+  async run(signal: AbortSignal): Promise<void> {
+    const informers = this.#options.namespaces.flatMap((namespace) => [
+      this.#runInformer('pods', namespace, observedPod, this.pods, signal),
+      this.#runInformer('leases', namespace, cachedLease, this.#leaseWriter(), signal),
+    ]);
+    await Promise.all(informers);
+  }
+
+  /** Routes each Lease to the store of locks or of jobs. A Lease moves between them if its role label is edited. */
+  #leaseWriter(): StoreWriter<CachedLock | CachedJob> {
+    const { locks, jobs } = this;
+    return {
+      replace: (leases, namespace) => {
+        locks.replace(
+          leases.filter((lease) => 'holders' in lease),
+          namespace,
+        );
+        jobs.replace(leases.filter(isJob), namespace);
+      },
+      update: (lease) => {
+        if (isJob(lease)) {
+          locks.deleteKey(keyOfName(lease));
+          jobs.update(lease);
+        } else {
+          jobs.deleteKey(keyOfName(lease));
+          locks.update(lease);
+        }
+      },
+      delete: (lease) => {
+        jobs.deleteKey(keyOfName(lease));
+        locks.deleteKey(keyOfName(lease));
+      },
+    };
+  }
+
+  async #runInformer<Item extends NamespacedName>(
+    kind: WatchHealth['kind'],
+    namespace: string | undefined,
+    transform: (item: Listable) => Item | undefined,
+    store: StoreWriter<Item>,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const collection =
+      kind === 'pods'
+        ? { path: podPath(namespace) }
+        : { path: collectionPath(namespace), selector: LOCKS_AND_JOBS };
+    this.#unsynced.add(collection);
+    const health = { kind, receivedAt: 0, lists: 0, interruptions: 0, isForbidden: false };
+    this.watches.push(health);
+    const onData = (): void => {
+      health.receivedAt = this.#options.clock.wall();
+      health.isForbidden = false;
+    };
+    const watch = new CollectionWatch(this.#options, collection, transform, {
+      listed: ({ items }) => {
+        health.lists += 1;
+        onData();
+        store.replace(items, namespace);
+        this.#markSynced(collection);
+      },
+      written: (item) => store.update(item),
+      deleted: (item) => store.delete(item),
+      interrupted: (failure) => {
+        health.interruptions += 1;
+        // A forbidden namespace was probably deleted with its RBAC rules. It must not keep the cache from syncing.
+        const isForbidden = failure.kind === 'refused' && failure.status === 403;
+        if (isForbidden && namespace !== undefined) {
+          health.isForbidden = true;
+          this.#markSynced(collection);
+        }
+        const [what, error] =
+          kind === 'leases'
+            ? ['follow locks and jobs', listError(failure, { namespace }, ['list', 'watch'])]
+            : ['follow Pods', errorOf(failure, 'list and watch Pods')];
+        this.#options.report({ type: 'failed', what, error });
+      },
+      heard: onData,
+    });
+    await watch.run(signal);
+  }
+
+  /** Called when the collection has been listed, or when listing it is forbidden. */
+  #markSynced(collection: Collection): void {
+    this.#unsynced.delete(collection);
+    if (this.#unsynced.size > 0) return;
+    this.#isSynced = true;
+    this.#synced.resolve(undefined);
+  }
+}
+
+function cachedLease(item: Listable): CachedLock | CachedJob | undefined {
+  const lease = asLease(item);
+  const isState = lease.metadata.labels?.[ROLE_LABEL] === STATE_ROLE;
+  return isState ? cachedJob(lease) : cachedLock(lease);
+}
+
+function isJob(lease: CachedLock | CachedJob): lease is CachedJob {
+  return 'troubles' in lease;
+}
+
+function podPath(namespace: string | undefined): string {
+  return namespace === undefined ? '/api/v1/pods' : `/api/v1/namespaces/${namespace}/pods`;
+}

@@ -1,0 +1,44 @@
+import { comingTroubles, type ComingTrouble, type JobTrouble } from '../../protocol/job-trouble.ts';
+import type { Lease } from '../../protocol/lease.ts';
+import { isSchedule, parseSchedule } from '../../protocol/schedule.ts';
+import { unlessThrown } from '../../util/errors.ts';
+
+/** The cached fields of a scheduled job, or of another Lease with the role `state`. */
+export interface CachedJob {
+  readonly namespace: string;
+  readonly name: string;
+  /** The problems that the job has, or will have unless its Lease changes. Empty if the Lease is not a job. */
+  readonly troubles: readonly ComingTrouble[];
+}
+
+/** The longest-lasting problem of one kind among all jobs of a namespace. */
+interface WorstProblem extends Pick<JobTrouble, 'kind'> {
+  readonly namespace: string;
+  readonly lastsMs: number;
+}
+
+/** Returns undefined if the job cannot be parsed. Its cached state remains true, because no process runs such a job. */
+export function cachedJob(lease: Lease): CachedJob | undefined {
+  const { namespace = '', name } = lease.metadata;
+  if (!isSchedule(lease)) return { namespace, name, troubles: [] };
+  const troubles = unlessThrown(() => comingTroubles(parseSchedule(lease)));
+  return troubles && { namespace, name, troubles };
+}
+
+/**
+ * Returns the longest-lasting problem of each kind in each namespace.
+ *
+ * @param at - the current time, in milliseconds since the epoch
+ */
+export function worstProblems(jobs: Iterable<CachedJob>, at: number): Iterable<WorstProblem> {
+  const worst = new Map<string, WorstProblem>();
+  for (const { namespace, troubles } of jobs) {
+    for (const { kind, since, from } of troubles) {
+      const key = `${namespace}/${kind}`;
+      const lastsMs = at - since;
+      if (at <= from || lastsMs <= (worst.get(key)?.lastsMs ?? 0)) continue;
+      worst.set(key, { namespace, kind, lastsMs });
+    }
+  }
+  return worst.values();
+}

@@ -1,0 +1,87 @@
+import type { Clock } from '../../util/clock.ts';
+import type { CachedEntry, CachedLock } from './lock-store.ts';
+
+/** An attempt started or stopped holding a lock. Found by comparing two states of the lock. */
+export type HolderChange =
+  | {
+      readonly type: 'granted';
+      readonly lock: CachedLock;
+      readonly entry: CachedEntry;
+      /** In milliseconds; undefined if the start of the wait was not observed. */
+      readonly waitedMs: number | undefined;
+    }
+  /** The attempt no longer holds the lock. */
+  | {
+      readonly type: 'ended';
+      readonly before: CachedLock;
+      readonly after: CachedLock | undefined;
+      readonly entry: CachedEntry;
+      readonly heldMs: number | undefined;
+      /** Whether the watch may have missed changes between `before` and `after`. */
+      readonly isAfterGap: boolean;
+    };
+
+/** Compares successive states of each lock, and notifies listeners of grants and ended holds, with their durations. */
+export class HolderChanges {
+  readonly #clock: Clock;
+  /** When each attempt began to wait or hold, by our clock. Contains only attempts whose start was observed. */
+  readonly #waits = new Map<string, number>();
+  readonly #holds = new Map<string, number>();
+  readonly #listeners = new Set<(change: HolderChange) => void>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  subscribe(listener: (change: HolderChange) => void, signal?: AbortSignal): void {
+    if (signal?.aborted) return;
+    this.#listeners.add(listener);
+    signal?.addEventListener('abort', () => this.#listeners.delete(listener), { once: true });
+  }
+
+  readonly changed = (
+    before: CachedLock | undefined,
+    after: CachedLock | undefined,
+    isAfterGap: boolean,
+  ): void => {
+    const namespace = (after ?? before)?.namespace ?? '';
+    const waited = this.#removedEntries(this.#waits, namespace, before?.queue, after?.queue);
+    const held = this.#removedEntries(this.#holds, namespace, before?.holders, after?.holders);
+    if (after) {
+      const granted = new Set(after.holders.map(({ id }) => id));
+      for (const [entry, waitedMs] of waited) {
+        if (granted.has(entry.id)) this.#notify({ type: 'granted', lock: after, entry, waitedMs });
+      }
+    }
+    if (!before) return;
+    for (const [entry, heldMs] of held) {
+      this.#notify({ type: 'ended', before, after, entry, heldMs, isAfterGap });
+    }
+  };
+
+  /** Records the start time of new entries, and returns the removed entries with their lifetimes. */
+  #removedEntries(
+    since: Map<string, number>,
+    namespace: string,
+    before: readonly CachedEntry[] = [],
+    after: readonly CachedEntry[] = [],
+  ): [CachedEntry, number | undefined][] {
+    const now = this.#clock.now();
+    const key = (id: string): string => `${namespace} ${id}`;
+    const old = new Set(before.map(({ id }) => id));
+    const present = new Set(after.map(({ id }) => id));
+    for (const id of present) if (!old.has(id)) since.set(key(id), now);
+    const removed: [CachedEntry, number | undefined][] = [];
+    for (const entry of before) {
+      if (present.has(entry.id)) continue;
+      const began = since.get(key(entry.id));
+      since.delete(key(entry.id));
+      removed.push([entry, began === undefined ? undefined : now - began]);
+    }
+    return removed;
+  }
+
+  #notify(change: HolderChange): void {
+    for (const listener of this.#listeners) listener(change);
+  }
+}

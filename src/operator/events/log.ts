@@ -1,0 +1,91 @@
+import type { EventLogger } from '../../client/log.ts';
+import type { Clock } from '../../util/clock.ts';
+import { textOf } from '../../util/errors.ts';
+import type { Doubt } from '../proofs/death.ts';
+import type { Report, Reporter } from './report.ts';
+
+/** An error that repeats is logged once a minute, with the number of repetitions. */
+const REPEAT_INTERVAL_MS = 60_000;
+
+export function operatorLog(logger: EventLogger, clock: Clock): Reporter {
+  const recentErrors = new Map<string, { loggedAt: number; untold: number }>();
+  return (report) => {
+    if (report.type !== 'failed') {
+      logReport(logger, report);
+      return;
+    }
+    const error = textOf(report.error);
+    // Deduplicate by the error alone: `what` may contain object names, and one cause often affects many objects.
+    const recent = recentErrors.get(error);
+    const now = clock.now();
+    if (recent && now - recent.loggedAt < REPEAT_INTERVAL_MS) {
+      recent.untold += 1;
+      return;
+    }
+    if (recentErrors.size > 100) recentErrors.clear();
+    recentErrors.set(error, { loggedAt: now, untold: 0 });
+    const untold = recent && recent.untold > 0 ? { untold: recent.untold } : {};
+    logger.warn({ event: 'failed', error, ...untold }, `cannot ${report.what}; tries again`);
+  };
+}
+
+const WHEN: Readonly<Record<Doubt, string>> = {
+  beginning: 'when it was created',
+  renewal: 'when it was last renewed',
+  end: 'when its container ended',
+};
+
+function logReport(logger: EventLogger, report: Exclude<Report, { type: 'failed' }>): void {
+  const event = report.type;
+  if (report.type === 'revoked') {
+    const { session, by, tookMs } = report;
+    const proof = report.proof && withIsoTimes(report.proof);
+    logger.info({ event, ...session, by, proof, tookMs }, `revoked ${session.name}`);
+  } else if (report.type === 'settled') {
+    const { namespace, lock, holders, session, held, tookMs } = report;
+    const to = holders.map((holder) => holder.session);
+    const fields = { event, namespace, lock, session: session?.name, held, to, tookMs };
+    logger.info(fields, `settled lock ${lock}`);
+  } else if (report.type === 'released') {
+    const { namespace, lease, proof, tookMs } = report;
+    const message = `released Lease ${lease} for ${proof.holder}`;
+    logger.info({ event, namespace, lease, proof: withIsoTimes(proof), tookMs }, message);
+  } else if (report.type === 'doubtful') {
+    const { namespace, lease, holder, why, proof } = report;
+    const message = `Lease ${lease} has to expire: the clocks of its node and of the API server disagreed ${WHEN[why]}`;
+    logger.warn({ event, namespace, lease, holder, why, proof: withIsoTimes(proof) }, message);
+  } else if (report.type === 'leader-label') {
+    const { change, namespace, pod, election } = report;
+    const message = `${change} the label of ${election}'s leader on Pod ${pod}`;
+    logger.info({ event, change, namespace, pod, election }, message);
+  } else if (report.type === 'acquired') {
+    const { namespace, lock, session, waitedMs } = report;
+    logger.debug({ event, namespace, lock, session, waitedMs }, `lock ${lock} was granted`);
+  } else if (report.type === 'lost') {
+    const { namespace, lock, session, how, by, holders } = report;
+    const to = holders.map((holder) => holder.session);
+    const fields = { event, namespace, lock, session: session.name, how, by, to };
+    logger.info(fields, `the holder of lock ${lock} lost it`);
+  } else if (report.type === 'stuck') {
+    const { type: _, lockUid: _uid, pod, ...fields } = report;
+    const message = `the queue of lock ${report.lock} does not move`;
+    logger.warn({ event, ...fields, pod: pod?.name }, message);
+  } else if (report.type === 'orphan') {
+    const { namespace, lease, holder, silentMs } = report;
+    const message = `Lease ${lease} names a holder that does not renew; it is left as it is`;
+    logger.info({ event, namespace, lease, holder, silentMs }, message);
+  } else {
+    logger.debug({ event, ...report.session }, `deleted blank session ${report.session.name}`);
+  }
+}
+
+/** Returns the proof with its timestamps as ISO strings. */
+function withIsoTimes(proof: object): object {
+  const isTime = (key: string): boolean => /(Start|Time|At)$/.test(key);
+  return Object.fromEntries(
+    Object.entries(proof).map(([key, value]) => [
+      key,
+      isTime(key) ? new Date(value as number).toISOString() : value,
+    ]),
+  );
+}

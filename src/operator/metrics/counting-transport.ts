@@ -1,0 +1,45 @@
+import type { Cluster } from '../../kube/cluster.ts';
+import type { WatchStream } from '../../kube/informer/watch-stream.ts';
+import type { Outcome } from '../../kube/outcome.ts';
+import { Transport, type KubeRequest } from '../../kube/transport/transport.ts';
+
+/** Called for every request with its RBAC verb and its HTTP status, or `none` if there was no response. */
+type RequestCounter = (verb: string, code: string) => void;
+
+const VERBS = { POST: 'create', PUT: 'update', PATCH: 'patch', DELETE: 'delete' } as const;
+
+/** Counts all requests of an operator, including those of its election. */
+export class CountingTransport extends Transport {
+  readonly #count: RequestCounter;
+
+  constructor({ access, clock }: Pick<Cluster, 'access' | 'clock'>, count: RequestCounter) {
+    super(access, clock);
+    this.#count = count;
+  }
+
+  override async request<T>(request: KubeRequest): Promise<Outcome<T>> {
+    const outcome = await super.request<T>(request);
+    this.#count(verbOf(request), codeOf(outcome));
+    return outcome;
+  }
+
+  override async openWatch(
+    path: string,
+    query: Readonly<Record<string, string>>,
+    deadline: number,
+    signal: AbortSignal,
+  ): Promise<Outcome<WatchStream>> {
+    const outcome = await super.openWatch(path, query, deadline, signal);
+    this.#count('watch', codeOf(outcome));
+    return outcome;
+  }
+}
+
+export function verbOf({ method, query }: KubeRequest): string {
+  if (method !== 'GET') return VERBS[method];
+  return query?.limit === undefined ? 'get' : 'list';
+}
+
+export function codeOf({ status }: Outcome<unknown>): string {
+  return status === undefined ? 'none' : String(status);
+}

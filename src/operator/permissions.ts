@@ -1,0 +1,89 @@
+import {
+  core,
+  leases,
+  reviewAccess,
+  ruleText,
+  type Access,
+  type Rule,
+} from '../kube/access-review.ts';
+import { errorOf } from '../kube/status-error.ts';
+import type { Requests } from '../kube/transport/transport.ts';
+import { LeaseholdError } from '../util/errors.ts';
+
+/** The permissions that the operator needs in the namespaces that it watches. */
+const RULES: readonly Rule[] = [
+  core('pods', 'list', 'watch'),
+  // `patch` is optional: without it the operator creates new Events instead of updating existing ones.
+  core('events', 'create'),
+  // To read whether the namespace is opted in. A Role in the namespace is enough.
+  core('namespaces', 'get'),
+  leases('get', 'list', 'watch', 'update', 'delete'),
+];
+
+/** The additional permissions that it needs to label the Pods of leaders. */
+const LABEL_RULES: readonly Rule[] = [
+  core('pods', 'patch'),
+  core('services', 'list'),
+  { group: 'discovery.k8s.io', resource: 'endpointslices', verbs: ['list'] },
+];
+
+/** The permissions that it needs in its own namespace, for leader election. */
+const OWN_RULES = [leases('get', 'watch', 'create', 'update', 'patch')];
+
+/**
+ * Checks at startup that the operator has all permissions. Sends one SelfSubjectAccessReview for each verb, resource
+ * and namespace.
+ *
+ * @param namespaces - the watched namespaces; all if undefined
+ * @param own - the namespace of the operator's election
+ * @param features - whether the operator labels the Pods of leaders
+ * @returns the missing permissions, if at least one namespace has all of them: a deleted namespace must not block the
+ *   others
+ * @throws LeaseholdError `FORBIDDEN` with the rules to add; `API_UNREACHABLE`, `UNAUTHORIZED`
+ */
+export async function checkOperatorPermissions(
+  requests: Requests,
+  namespaces: readonly string[] | undefined,
+  own: string,
+  features: { readonly leaderLabel?: boolean | undefined } = {},
+): Promise<string[]> {
+  const missingInOwn = await missingIn(requests, own, OWN_RULES);
+  const rules = features.leaderLabel ? [...RULES, ...LABEL_RULES] : RULES;
+  const missingByNamespace: string[][] = [];
+  for (const namespace of namespaces ?? [undefined]) {
+    missingByNamespace.push(await missingIn(requests, namespace, rules));
+  }
+  const canWork =
+    missingInOwn.length === 0 && missingByNamespace.some(({ length }) => length === 0);
+  const missing = [...missingInOwn, ...missingByNamespace.flat()];
+  if (canWork || missing.length === 0) return missing;
+  throw new LeaseholdError('FORBIDDEN', `the operator is not permitted to ${missing.join('; ')}`);
+}
+
+async function missingIn(
+  requests: Requests,
+  namespace: string | undefined,
+  rules: readonly Rule[],
+): Promise<string[]> {
+  const missing: string[] = [];
+  for (const rule of rules) {
+    const { group, resource, verbs } = rule;
+    const refused: string[] = [];
+    for (const verb of verbs) {
+      if (!(await isAllowed(requests, { namespace, verb, group, resource }))) refused.push(verb);
+    }
+    if (refused.length === 0) continue;
+    const where = namespace === undefined ? 'all namespaces' : `namespace ${namespace}`;
+    const kind = namespace === undefined ? 'a ClusterRole' : 'a Role there';
+    missing.push(`${refused.join(', ')} ${resource} in ${where}: add to ${kind} ${ruleText(rule)}`);
+  }
+  return missing;
+}
+
+async function isAllowed(requests: Requests, access: Access): Promise<boolean> {
+  const review = await reviewAccess(requests, access);
+  if (review.kind === 'done') return review.body !== false;
+  // If reviews are forbidden, a missing permission shows up on first use.
+  if (review.kind === 'refused' && review.status === 403) return true;
+  throw errorOf(review, 'reach the API server to review permissions');
+}
