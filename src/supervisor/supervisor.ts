@@ -5,29 +5,22 @@ import type { AnnouncedProcess } from '../client/announcement.ts';
 import type { Workshop } from '../kube/lease/compare-and-swap.ts';
 import { Announcements, isChild, type Announced, type LastTerm } from './announcements.ts';
 import { giveUpTerm, reclaim, type DeadSession } from './reclaim.ts';
-import type { AnnouncedTerm } from '../kube/lease/announcer.ts';
-import type { Clock } from '../util/clock.ts';
-import { formatEntry } from '../protocol/entry.ts';
-import { microTime, ROLE_LABEL, type Lease } from '../protocol/lease.ts';
-import { HOLDER_PREFIX, QUEUE_PREFIX } from '../protocol/record.ts';
-import { lockSpec } from '../protocol/settle.ts';
-import { readAnswer } from '../kube/transport/response.ts';
-import { sealed, unsealed } from '../client/sealed-lease.ts';
-import type { Outcome } from '../kube/outcome.ts';
-import type { KubeRequest, Requests } from '../kube/transport/transport.ts';
 
-/** After the ttl others have the locks without this. The container must be able to start again, however long that is. */
+/**
+ * Upper limit for releasing locks, so that a long TTL does not delay the container's restart. Waiters get the locks
+ * after the TTL anyway.
+ */
 const LONGEST_RECLAIM_MS = 60_000;
-/** As long as a leader's lease by default. */
+/** The default lease duration of an election. */
 const TERM_MS = 15_000;
 const LONGEST_END_MS = 5_000;
-/** Short enough to try again on a new connection if the current one is dead. */
+/** Short enough to retry on a new connection if the current one is dead. */
 const REQUEST_DEADLINE_MS = 2_000;
 
 const REMEDY =
-  "make the application the direct child: name it as 'leasehold run -- node app.js', not by npm, or use 'exec node app.js' in a script";
+  "make the application the direct child: start it as 'leasehold run -- node app.js' instead of through npm, or use 'exec node app.js' in a script";
 
-/** What the supervisor has done for a process that has ended. */
+/** What the supervisor has released for a dead process. */
 interface Done {
   readonly sessions: number;
   readonly locks: number;
@@ -38,8 +31,8 @@ interface Done {
 const NOTHING: Done = { sessions: 0, locks: 0, passedOn: 0, terms: 0 };
 
 /**
- * The part of `leasehold run` that releases the locks of its command if that dies. Until then it sends two requests, when
- * the command first connects, and has no timers.
+ * The part of `leasehold run` that releases the command's locks if the command dies. Until then it has no timers, and
+ * sends only two requests, when the command first connects.
  */
 export class Supervisor {
   readonly #announcements: Announcements | undefined;
@@ -49,7 +42,7 @@ export class Supervisor {
   #child: number | undefined;
   #hasToldOfOther = false;
 
-  /** @param longestEndMs - whoever has asked the command to end waits no longer than this for its locks */
+  /** @param shutdownTimeoutMs - how long to try to release the locks after a shutdown request */
   constructor(say: (message: string) => void, longestEndMs = LONGEST_END_MS) {
     this.#say = say;
     this.#longestEndMs = longestEndMs;
@@ -75,9 +68,9 @@ export class Supervisor {
   }
 
   /**
-   * Call it when the command has ended. Resolves when its locks are released, or after a time limit. Never rejects.
+   * Call this when the command has exited. Resolves when its locks are released, or after a timeout. Never rejects.
    *
-   * @param asked - aborts when somebody has asked the command to end
+   * @param shutdown - aborts when a signal requests the shutdown of the command
    */
   async ended(asked: AbortSignal): Promise<void> {
     if (!this.#announcements) return;
@@ -122,7 +115,7 @@ export class Supervisor {
     const end = (): void => {
       giveUp.abort();
       const seconds = ((performance.now() - startedAt) / 1_000).toFixed(0);
-      late.reject(new Error(`the API server has not answered everything in ${seconds} s`));
+      late.reject(new Error(`the API server did not respond to all requests within ${seconds} s`));
     };
     const longest = longestOf(own);
     const timers = [setTimeout(end, longest)];
@@ -155,7 +148,7 @@ export class Supervisor {
     signal: AbortSignal,
   ): Promise<Done> {
     const workshop = await this.#workshopOf(process);
-    // After the TTL, waiters have done it.
+    // Stop retrying after the TTL: by then the waiters have revoked the session themselves.
     const useful = AbortSignal.any([signal, AbortSignal.timeout(session.ttl * 1_000)]);
     return { ...NOTHING, sessions: 1, ...(await reclaim(workshop, session, useful)) };
   }
@@ -167,7 +160,7 @@ export class Supervisor {
 
   async #workshopOf(process: AnnouncedProcess): Promise<Workshop> {
     const { access, transport, clock } = await this.#clusterOf(process);
-    // A `KubeConfig` object has the address without its final slash.
+    // Ignore a trailing slash, which a `KubeConfig` object strips from the address.
     if (access.server.replace(/\/$/, '') !== process.server.replace(/\/$/, '')) {
       throw new LeaseholdError(
         'CONFIGURATION',
@@ -178,18 +171,17 @@ export class Supervisor {
     return { api, clock, patience: LONGEST_RECLAIM_MS };
   }
 
-  /** Loads, compiles and connects in advance, so that the release of locks is fast. */
+  /** Loads the kubeconfig and opens the connections in advance, so that releasing locks needs no TLS handshake. */
   async #warmUp(process: AnnouncedProcess): Promise<void> {
     try {
-      const { transport, clock } = await this.#clusterOf(process);
+      const { transport } = await this.#clusterOf(process);
       const version = { method: 'GET', path: '/version', deadline: REQUEST_DEADLINE_MS } as const;
       await Promise.all([
         transport.request(version),
         transport.request({ ...version, lane: 'heartbeats' }),
       ]);
-      await rehearse(clock);
     } catch {
-      // If the error lasts, it is reported when the command dies.
+      // If the error persists, it is reported when the command dies.
     }
   }
 
@@ -211,96 +203,16 @@ export class Supervisor {
     if (this.#hasToldOfOther) return;
     this.#hasToldOfOther = true;
     this.#say(
-      `process ${String(pid)} uses leasehold and is not the command itself, so nobody is told when it dies and its locks then wait for their ttl; ${REMEDY}`,
+      `process ${String(pid)} uses leasehold and is not the command itself, so its death cannot be detected and its locks then wait for their ttl; ${REMEDY}`,
     );
   }
 }
 
-/** For how long it is of use to try: milliseconds. */
+/** How long it is useful to retry, in milliseconds: the longest TTL, up to a limit. */
 function longestOf(own: readonly Announced[]): number {
   const times = own.flatMap(({ sessions, terms }) => [
     ...sessions.map(({ ttl }) => ttl * 1_000),
     ...terms.map(() => TERM_MS),
   ]);
   return Math.min(LONGEST_RECLAIM_MS, Math.max(...times));
-}
-
-const LOCK = 'lock';
-const SESSION: DeadSession = {
-  name: 'dead',
-  uid: 'uid-of-dead',
-  ttl: 15,
-  attempts: [],
-};
-
-/**
- * Settles a lock and releases an election that exist only in memory, so that V8 has compiled the code before it is
- * needed. The first run takes ten times as long. Sends nothing.
- *
- * @returns whether both succeeded
- */
-export async function rehearse(clock: Clock): Promise<boolean> {
-  const now = microTime(clock.wall());
-  const term: AnnouncedTerm = { election: 'election', identity: SESSION.name, acquireTime: now };
-  const leases = [lockOf(now), leaderOf(term), sessionOf(now)];
-  const workshop: Workshop = { api: leaseApi(memoryOf(leases), 'rehearsal', 1_000), clock };
-  const { signal } = new AbortController();
-  const attempt = { id: '0-1', lock: LOCK };
-  let passedOn = 0;
-  for (const seen of [undefined, unsealed(sealed(lockOf(now)))]) {
-    const session = { ...SESSION, attempts: [{ ...attempt, seen }] };
-    passedOn += (await reclaim(workshop, session, signal)).passedOn;
-  }
-  return (await giveUpTerm(workshop, term, signal)) && passedOn === 2;
-}
-
-/** Answers every request with one of the given Leases. */
-function memoryOf(leases: readonly Lease[]): Requests {
-  return {
-    request: <T>({ path, body }: KubeRequest): Promise<Outcome<T>> => {
-      const lease = leases.find(({ metadata }) => path.endsWith(`/${metadata.name}`));
-      JSON.stringify(body);
-      return Promise.resolve(readAnswer<T>(200, {}, Buffer.from(JSON.stringify(lease))));
-    },
-    openWatch: () => Promise.reject(new TypeError('a rehearsal watches nothing')),
-    close: () => undefined,
-  };
-}
-
-function lockOf(now: string): Lease {
-  const entryOf = (session: string): Parameters<typeof formatEntry>[0] => ({
-    session,
-    sessionUid: `uid-of-${session}`,
-    ttl: SESSION.ttl,
-    mode: 'exclusive',
-    since: now,
-  });
-  return {
-    metadata: {
-      name: LOCK,
-      uid: 'uid-of-lock',
-      resourceVersion: '1',
-      labels: { [ROLE_LABEL]: 'lock' },
-      annotations: {
-        [`${HOLDER_PREFIX}0-1`]: formatEntry(entryOf(SESSION.name)),
-        [`${QUEUE_PREFIX}1-1`]: formatEntry({ ...entryOf('next'), seen: 1n }),
-        [`${QUEUE_PREFIX}2-1`]: formatEntry({ ...entryOf('last'), seen: 1n }),
-      },
-    },
-    spec: lockSpec(SESSION.name, now),
-  };
-}
-
-function leaderOf({ election, identity, acquireTime }: AnnouncedTerm): Lease {
-  return {
-    metadata: { name: election, uid: 'uid-of-election', resourceVersion: '1' },
-    spec: { holderIdentity: identity, acquireTime, renewTime: acquireTime, leaseTransitions: 1 },
-  };
-}
-
-function sessionOf(now: string): Lease {
-  return {
-    metadata: { name: SESSION.name, uid: SESSION.uid, resourceVersion: '1' },
-    spec: { holderIdentity: '', renewTime: now },
-  };
 }

@@ -12,7 +12,6 @@ import { systemClock } from '../../../src/kube/system-clock.ts';
 import type { Lease } from '../../../src/protocol/lease.ts';
 import { Transport } from '../../../src/kube/transport/transport.ts';
 import { Announcements, isChild } from '../../../src/supervisor/announcements.ts';
-import { rehearse } from '../../../src/supervisor/supervisor.ts';
 import { accessTo } from './local-server.ts';
 
 const access = accessTo(undefined, { server: 'https://10.0.0.1:443' });
@@ -44,13 +43,13 @@ function announce(): Announcement {
   return announcement;
 }
 
-/** Where the announcements are. */
+/** The directory that contains the announcements. */
 function directory(): string {
   return announcements.variables.LEASEHOLD_SUPERVISOR?.replace(/^\d+:/, '') ?? '';
 }
 
 describe('an announcement', () => {
-  it('says who it is and how to reach the same API server', () => {
+  it('identifies the process and its API server', () => {
     announce();
     expect(announcements.read()).toEqual([
       {
@@ -68,7 +67,7 @@ describe('an announcement', () => {
     ]);
   });
 
-  it('always says what is left to be done, in no more room than that takes', () => {
+  it('lists only the current sessions and attempts, and reuses free slots', () => {
     const announcement = announce();
     announcement.sessionBegan(session);
     for (let cycle = 0; cycle < 1_000; cycle += 1) {
@@ -85,7 +84,7 @@ describe('an announcement', () => {
     expect(announcements.read()[0]?.sessions).toEqual([]);
   });
 
-  it('has one term of an election, the last that may stand in the Lease', () => {
+  it('keeps only the latest term of each election', () => {
     const announcement = announce();
     announcement.termBegan(term);
     announcement.termBegan({ ...term, acquireTime: '2' });
@@ -101,7 +100,7 @@ describe('an announcement', () => {
     expect(announcements.read()[0]?.terms).toMatchObject([{ election: 'other' }]);
   });
 
-  it('has the Lease of a hold and of a term as it was last seen, until they are over', () => {
+  it('includes the last seen Lease of each hold and term until that ends', () => {
     const announcement = announce();
     const lease = (version: number): Lease => ({
       metadata: { name: 'x', resourceVersion: String(version) },
@@ -126,7 +125,7 @@ describe('an announcement', () => {
     expect(readdirSync(directory())).toHaveLength(1);
   });
 
-  it('does not show a Lease that was written in part, or is too large to be written often', () => {
+  it('omits a Lease that is partly written or too large', () => {
     const announcement = announce();
     const metadata = { name: 'x', annotations: { note: 'a'.repeat(10_000) } };
     announcement.sessionBegan(session);
@@ -142,7 +141,7 @@ describe('an announcement', () => {
     expect(existsSync(path)).toBe(false);
   });
 
-  it('says nothing of a term that would not fit, and leaves its neighbours alone', () => {
+  it('omits a term that does not fit its slot, without corrupting other slots', () => {
     const announcement = announce();
     announcement.termBegan(term);
     announcement.sessionBegan(session);
@@ -153,7 +152,7 @@ describe('an announcement', () => {
     expect(announcements.read()).toMatchObject([{ sessions: [session], terms: [term] }]);
   });
 
-  it('is taken back in the end, but for a session that could not be ended', () => {
+  it('is removed on close, unless it has a session that could not be ended', () => {
     const [first, second] = [announce(), announce()];
     first.sessionBegan(session);
     first.close();
@@ -161,7 +160,7 @@ describe('an announcement', () => {
     expect(announcements.read()).toMatchObject([{ sessions: [session] }]);
   });
 
-  it('is none without a supervisor, or when that is gone, or could not reach the server', () => {
+  it('is not created without a running supervisor, or for a cluster that the supervisor cannot connect to', () => {
     expect(announcementOf({}, cluster)).toBeUndefined();
     const { choice: _, ...inMemory } = cluster;
     expect(announcementOf(announcements.variables, inMemory)).toBeUndefined();
@@ -169,7 +168,7 @@ describe('an announcement', () => {
     expect(announcementOf(announcements.variables, cluster)).toBeUndefined();
   });
 
-  it('does no harm when its supervisor goes', () => {
+  it('does not throw if the supervisor has exited', () => {
     const announcement = announce();
     announcements.close();
     announcement.sessionBegan(session);
@@ -179,7 +178,7 @@ describe('an announcement', () => {
 });
 
 describe('the supervisor', () => {
-  it('knows its child by more than a number', () => {
+  it('identifies its child by PID, parent PID and PID namespace', () => {
     announce();
     const [announced] = announcements.read();
     if (!announced) throw new Error('nothing is announced');
@@ -190,7 +189,7 @@ describe('the supervisor', () => {
     expect(isChild({ ...own, pidNamespace: 'pid:[1]' }, 4_711)).toBe(false);
   });
 
-  it('is told of the first announcement, also beside a file that is gone when it is read', async () => {
+  it('is notified of the first announcement, even if another file vanishes while it reads', async () => {
     const first = Promise.withResolvers<number>();
     announcements.onFirst(({ pid }) => {
       first.resolve(pid);
@@ -201,7 +200,7 @@ describe('the supervisor', () => {
     expect(announcements.read()).toMatchObject([{ process: { pid: process.pid } }]);
   });
 
-  it('goes on when its directory is removed', async () => {
+  it('does not crash if its directory is removed', async () => {
     announcements.onFirst(() => undefined);
     const removed = Promise.withResolvers<unknown>();
     const watcher = watch(directory(), removed.resolve);
@@ -210,15 +209,11 @@ describe('the supervisor', () => {
     watcher.close();
   });
 
-  it('leaves nothing behind', () => {
+  it('removes its directory on close', () => {
     announce();
     const left = directory();
     expect(readdirSync(left)).toHaveLength(1);
     announcements.close();
     expect(existsSync(left)).toBe(false);
   });
-});
-
-it('a rehearsal comes to the end of what it rehearses', async () => {
-  expect(await rehearse(clock)).toBe(true);
 });
