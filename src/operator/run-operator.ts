@@ -53,7 +53,7 @@ export async function runOperator(
   };
   for (const rule of missing) {
     const error = new LeaseholdError('FORBIDDEN', `the operator is not permitted to ${rule}`);
-    report({ type: 'failed', what: 'look after all namespaces', error });
+    report({ type: 'failed', what: 'watch all namespaces', error });
   }
   const deps = { requests: transport, clock, random: Math.random, report };
   const manager = new Operator({ ...deps, namespaces, patterns, leaderLabel, stuckAfter });
@@ -66,7 +66,7 @@ export async function runOperator(
   });
   try {
     const where = namespaces?.join(', ') ?? 'all namespaces';
-    logger.info({ event: 'started', port: probes.port }, `looking after ${where}`);
+    logger.info({ event: 'started', port: probes.port }, `watching ${where}`);
     const election = leasehold.election(ELECTION, ELECTION_TIMES);
     await manager.run(election, (isLeader) => metrics.leads(isLeader), signal);
   } finally {

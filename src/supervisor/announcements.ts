@@ -14,7 +14,7 @@ import { leasePath, unsealed } from '../client/sealed-lease.ts';
 import type { AnnouncedSession, AnnouncedTerm } from '../kube/lease/announcer.ts';
 import type { Lease } from '../protocol/lease.ts';
 
-/** One attempt of a session: the lock may name it. */
+/** An attempt to acquire a lock. The lock's record may have an entry for it. */
 export interface AnnouncedAttempt {
   readonly id: string;
   readonly lock: string;
@@ -22,13 +22,13 @@ export interface AnnouncedAttempt {
   readonly seen?: Lease | undefined;
 }
 
-/** A term that the election's Lease may name. */
+/** A term that the process may have held in an election. */
 export interface LastTerm extends AnnouncedTerm {
   /** The Lease as the process last saw it. */
   readonly seen?: Lease | undefined;
 }
 
-/** The sessions and terms that one client has announced. They have to be ended if its process dies. */
+/** The sessions and terms that one client has announced. The supervisor ends them if the client's process dies. */
 export interface Announced {
   readonly process: AnnouncedProcess;
   readonly sessions: readonly (AnnouncedSession & {
@@ -37,11 +37,11 @@ export interface Announced {
   readonly terms: readonly LastTerm[];
 }
 
-/** The first one is in memory and can be written to even if the root file system is read-only. */
+/** `/dev/shm` comes first: it is in memory, and writable even with a read-only root file system. */
 const DIRECTORIES = ['/dev/shm', tmpdir()];
 const OWN_PID_NAMESPACE = pidNamespace();
 
-/** The directory in which the processes below a supervisor announce themselves, with one file for each client. */
+/** The directory in which supervised processes announce their sessions and terms, with one file for each client. */
 export class Announcements {
   readonly #directory: string;
   #watcher: FSWatcher | undefined;
@@ -56,7 +56,7 @@ export class Announcements {
       try {
         return new Announcements(mkdtempSync(join(parent, 'leasehold-')));
       } catch {
-        // Try the next one.
+        // Not writable: try the next directory.
       }
     }
     return undefined;
@@ -74,7 +74,7 @@ export class Announcements {
   onFirst(listener: (first: AnnouncedProcess) => void): void {
     try {
       this.#watcher = watch(this.#directory, { persistent: false }, () => {
-        // An error would end the process and its command.
+        // An uncaught error would terminate the supervisor and its command.
         const [first] = unlessThrown(() => this.read()) ?? [];
         if (!first) return;
         this.#stopWatching();
@@ -82,7 +82,7 @@ export class Announcements {
       });
       this.#watcher.on('error', () => this.#stopWatching());
     } catch {
-      // The announcements are read when the command has ended.
+      // The watch is optional: the announcements are read again when the command exits.
     }
   }
 
@@ -101,7 +101,7 @@ export class Announcements {
   /** Undefined if the file was just deleted or cannot be read. */
   #readOne(name: string): Announced | undefined {
     const path = join(this.#directory, name);
-    // The API server has those that cannot be read here.
+    // If a copy of a Lease is unreadable, the supervisor gets the Lease from the API server instead.
     const leaseOf = (slot: number): Lease | undefined =>
       unlessThrown(() => unsealed(readFileSync(leasePath(path, slot), 'utf8')));
     return unlessThrown(() => parse(readFileSync(path), leaseOf));
@@ -113,7 +113,7 @@ export class Announcements {
   }
 }
 
-/** Whether the process that announced itself is the one that this process started as `child`. */
+/** Whether the announcing process is the supervisor's direct child with the PID `child`. */
 export function isChild(announced: AnnouncedProcess, child: number): boolean {
   return (
     announced.pid === child &&

@@ -8,7 +8,7 @@ import { say } from '../cli-runtime/stderr.ts';
 import { isForeground } from './terminal.ts';
 
 /**
- * Runs the command until it ends, and then passes its locks on. Resolves with the exit code.
+ * Runs the command until it exits, then releases its locks. Resolves with the exit code.
  *
  * @param environment - environment variables of the command
  */
@@ -16,7 +16,8 @@ export function superviseCommand(
   [command = '', ...words]: readonly string[],
   environment: NodeJS.ProcessEnv,
 ): Promise<number> {
-  // Handle signals before the command starts, so that none can end this process and leave it alone.
+  // Install the signal handlers before the command starts, so that no signal can kill the supervisor and orphan the
+  // command.
   let child: ChildProcess | undefined;
   const asked = forwardSignals(() => child);
   const start = (variables: NodeJS.ProcessEnv): ChildProcess => {
@@ -27,12 +28,12 @@ export function superviseCommand(
 }
 
 /**
- * Runs one process until it ends, and then passes its locks on. Resolves with the exit code.
+ * Runs one process until it exits, then releases its locks. Resolves with the exit code.
  *
- * @param command - its name, for messages
- * @param start - starts it with these environment variables
- * @param asked - aborts when somebody has asked it to end
- * @param longestEndMs - how long to try to pass its locks on after that
+ * @param command - the name of the process, for messages
+ * @param start - starts the process with these additional environment variables
+ * @param shutdown - aborts when a signal requests the shutdown of the process
+ * @param shutdownTimeoutMs - how long to try to release the locks after a shutdown request
  */
 export async function supervise(
   command: string,
@@ -45,7 +46,7 @@ export async function supervise(
   try {
     child = start(supervisor.variables);
   } catch (error) {
-    // Node throws some errors and reports others by an event.
+    // `spawn` throws some errors synchronously, and reports the others by an `error` event.
     await supervisor.ended(asked);
     return notStarted(command, error as NodeJS.ErrnoException);
   }
@@ -57,7 +58,7 @@ export async function supervise(
 
 function exitCodeOf(child: ChildProcess, command: string): Promise<number> {
   return new Promise((resolve) => {
-    // A signal that cannot be sent to the command is reported as an error, too.
+    // `error` is also emitted when a signal cannot be sent to a running command. Ignore that case.
     child.on('error', (error: NodeJS.ErrnoException) => {
       if (child.pid !== undefined) return;
       resolve(notStarted(command, error));
@@ -70,10 +71,10 @@ function exitCodeOf(child: ChildProcess, command: string): Promise<number> {
 }
 
 /**
- * Forwards signals to the command. The handlers stay in place, so that no signal ends the supervisor while it passes
- * locks on.
+ * Forwards signals to the command. The handlers are never removed, so that no signal kills the supervisor while it
+ * releases locks.
  *
- * @returns a signal that aborts when somebody asks the command to end
+ * @returns an AbortSignal that aborts on SIGTERM or SIGINT
  */
 function forwardSignals(child: () => ChildProcess | undefined): AbortSignal {
   const asked = new AbortController();

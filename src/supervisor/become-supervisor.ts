@@ -5,8 +5,8 @@ export const NODE_OPTIONS_OF_COMMAND = 'LEASEHOLD_RUN_NODE_OPTIONS';
 /** Set for the supervisor of a lock server, and for the server itself. */
 export const SUPERVISED_SERVER = 'LEASEHOLD_SUPERVISED_SERVER';
 /**
- * The supervisor waits for the whole life of the command and then runs once, so V8's optimizing
- * compilers would only use memory. `--jitless` is not possible: it disables WebAssembly, which
+ * The supervisor is idle for the whole life of the command and then runs once, so V8's optimizing compilers would only
+ * use memory; `docs/decisions.md` has the measurement. `--jitless` is not possible: it disables WebAssembly, which
  * `fetch` needs for the credentials of some kubeconfigs.
  */
 const NODE_ARGUMENTS = [
@@ -21,8 +21,9 @@ const NODE_ARGUMENTS = [
 ];
 
 /**
- * Replaces this process by a smaller program that runs the command, without the other commands and without `NODE_OPTIONS`
- * that are meant for the command, such as a debugger or an agent. Returns only if the system cannot replace a process.
+ * Replaces this process (`execve`) with the small supervisor program. That program does not load the other CLI
+ * commands, and ignores `NODE_OPTIONS` that are meant for the command, such as a debugger or an agent. Returns only if
+ * the platform cannot replace a process.
  */
 export function becomeSupervisor(
   words: readonly string[],

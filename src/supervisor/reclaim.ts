@@ -21,27 +21,27 @@ export interface DeadSession extends AnnouncedSession {
 export interface Reclaimed {
   /** Number of locks from which the session was removed. */
   readonly locks: number;
-  /** Number of these that have a new holder. */
+  /** How many of those locks now have a new holder. */
   readonly passedOn: number;
 }
 
-/** Then a request that the process sent in its last moment has been stored or refused. */
+/** After this delay, a request that the process sent just before it died has been stored or rejected. */
 const LATE_LOOK_MS = 100;
-/** The longest pause before a request is sent again: others wait for this. */
+/** The maximum retry backoff. It is short because other processes are waiting. */
 const MOST_RETRY_MS = 500;
-/** The revocation waits no longer for locks that are settled slowly. */
+/** The session is revoked after this time, even if its locks are not settled yet. */
 const LONGEST_HEAD_START_MS = 50;
 
 /**
- * Ends the session of a process that has ended, and settles its locks. For each lock it sends one write, and a GET
- * before it unless the process has left a copy of the record. Then it blanks the session by a merge patch without a
- * version, so that a late renewal conflicts. The locks come first, as other processes wait for them.
+ * Settles the locks of a dead process's session, and revokes the session. The locks come first, because other processes
+ * are waiting for them. Each lock takes one write, preceded by a GET unless the process left a copy of the record. The
+ * revocation is a merge patch without a `resourceVersion`, which makes a late renewal conflict.
  *
- * If no lock names an attempt, its request may still be on the way, so it looks again a little later. The session is
- * deleted if every attempt was found and none has a lock-delay. Otherwise it stays blank.
+ * If an attempt is not in its lock, its request may still be in flight, so the lock is read again a little later. The
+ * session is deleted if every attempt was found and none has a lock-delay. Otherwise it remains, revoked.
  *
- * @param signal - nothing is sent again after it has aborted
- * @throws LeaseholdError if any part failed; the others were done
+ * @param signal - stops retries
+ * @throws LeaseholdError if any step failed; the independent steps have still run
  */
 export async function reclaim(
   workshop: Workshop,
@@ -57,7 +57,7 @@ export async function reclaim(
     const atOnce = seen ? await settleOne(workshop, session, seen) : NOTHING;
     return atOnce.attempts.length > 0 ? atOnce : look(lock, (name) => api.getCached(name));
   };
-  // Nothing else is sent at first, as other processes wait for these locks.
+  // Settle the locks before sending anything else, because other processes are waiting for them.
   const settled = new AbortController();
   const named = session.attempts.filter(({ lock }) => lock !== NO_LEASE);
   const looking = Promise.allSettled(locksOf(named).map(lookFirst));
@@ -80,14 +80,14 @@ export async function reclaim(
   const isNeeded =
     looks.some(({ isDelayed }) => isDelayed) ||
     unseen(missed, looks).length > 0 ||
-    // Lock servers have to see that it is blank.
+    // If the session used lock servers, keep it, so that they can see that it is revoked.
     named.length < session.attempts.length;
   if (blank && !isNeeded) await bury(workshop, blank);
   const found = looks.filter(({ attempts }) => attempts.length > 0);
   return { locks: found.length, passedOn: found.filter(({ passedOn }) => passedOn).length };
 }
 
-/** @returns the blank session; undefined if it does not exist any more */
+/** @returns the revoked session; undefined if it no longer exists */
 async function revoke(
   workshop: Workshop,
   { name, uid }: DeadSession,
@@ -101,7 +101,7 @@ async function revoke(
         metadata: { uid, annotations: { [CHALLENGE_ANNOTATION]: null } },
         spec: { holderIdentity: '', renewTime: microTime(clock.wall()) },
       },
-      // The reads of a hundred locks do not delay this lane.
+      // Use the heartbeat lane, so that this request does not queue behind the reads of many locks.
       { lane: 'heartbeats', fieldManager: REVOKER.supervisor },
     );
   const trouble = Trouble.silent(workshop, name, MOST_RETRY_MS);
@@ -114,10 +114,10 @@ async function revoke(
 type Read = (lock: string) => Promise<LeaseOutcome>;
 
 interface Look {
-  /** The attempts of the session that the lock named. */
+  /** The IDs of the session's attempts that were in the lock. */
   readonly attempts: readonly string[];
   readonly passedOn: boolean;
-  /** Whether the lock stays taken for its lock-delay. */
+  /** Whether the lock stays held until its lock-delay has passed. */
   readonly isDelayed: boolean;
 }
 
@@ -136,12 +136,12 @@ async function readAndSettle(
   return settleOne(workshop, session, outcome.body);
 }
 
-/** Removes the session from the lock, if the lock names it. */
+/** Removes the session's entries from the lock, if it has any. */
 async function settleOne(workshop: Workshop, session: DeadSession, lease: Lease): Promise<Look> {
   const record = recordIn(lease);
   if (!record) return NOTHING;
   const isIts = isOf(session);
-  // Waiters measure the lock-delay, as this process will not exist for that long.
+  // Leave entries with a lock-delay to the waiters, because the supervisor exits before the delay ends.
   const isDead = (entry: Entry): boolean => isIts(entry) && lockDelayOf(entry) === 0;
   const held = record.holders.some(isDead);
   const isDelayed = record.holders.some((entry) => isIts(entry) && !isDead(entry));
@@ -166,12 +166,12 @@ function valueOf<T>(result: PromiseSettledResult<T>): T {
 }
 
 /**
- * Releases the Lease of an election for a leader whose process has ended. Sends one GET, unless the process has left a
- * copy of the Lease, and one PUT if the Lease is still in that term. If not, the request that begins the term may still
- * be on its way, so it sends another GET a little later.
+ * Releases the election Lease of a leader whose process has died. Sends one GET, unless the process left a copy of the
+ * Lease, and one PUT if the Lease is still in that term. Otherwise the request that starts the term may still be in
+ * flight, so it sends another GET a little later.
  *
- * @param signal - nothing is sent again after it has aborted
- * @returns whether this call has released the Lease
+ * @param signal - stops retries
+ * @returns whether this call released the Lease
  * @throws LeaseholdError if the Lease could not be read or written
  */
 export async function giveUpTerm(
@@ -202,7 +202,7 @@ export async function giveUpTerm(
   });
 }
 
-/** Whether the Lease is still in this term. No other process writes both of these values. */
+/** Whether the Lease is still in this term. No other process writes the same identity with the same `acquireTime`. */
 function isIn({ identity, acquireTime }: AnnouncedTerm, { spec }: Lease): boolean {
   return spec?.holderIdentity === identity && spec.acquireTime === acquireTime && !spec.strategy;
 }

@@ -6,23 +6,29 @@ import { exitCodeOfSignal } from '../cli-runtime/exit-codes.ts';
 import { SignalHandling } from '../cli-runtime/signal-receiver.ts';
 import { say } from '../cli-runtime/stderr.ts';
 
-/** Node ends with 1 if nobody has caught an error. The server ends with none of these by its own decision. */
+/**
+ * Exit codes that indicate a crash; Node exits with 1 on an uncaught error. The server never chooses any of these
+ * itself.
+ */
 const CRASHES: ReadonlySet<number> = new Set([
   1,
   ...(['SIGABRT', 'SIGBUS', 'SIGFPE', 'SIGILL', 'SIGKILL', 'SIGSEGV', 'SIGTRAP'] as const).map(
     exitCodeOfSignal,
   ),
 ]);
-/** A server that has run for longer starts again without a pause. */
+/** A server that crashes after running for this long is restarted without backoff. */
 const SOON_MS = 30_000;
 const LONGEST_PAUSE_MS = 10_000;
-/** Whoever ends it by a second signal does not wait for an API server that is away. */
+/**
+ * After a shutdown request, how long to try to release locks. Short, so that an unreachable API server does not delay
+ * the exit.
+ */
 const LONGEST_END_MS = 1_000;
 
 /**
- * Runs a lock server, and starts it again whenever it has crashed. Resolves with the exit code. The server ends in order by
- * the first signal, and ignores others, as the terminal or an init may have sent the first one to it, too. The second signal
- * that this process gets ends both at once.
+ * Runs a lock server and restarts it after each crash. Resolves with the exit code. The server shuts down gracefully on
+ * its first signal and ignores further ones, because the terminal or init process may send it the same signal. A second
+ * signal to the supervisor kills the server, and the supervisor exits.
  */
 export async function superviseServer(
   [command = '', ...words]: readonly string[],
@@ -39,7 +45,7 @@ export async function superviseServer(
   asked.addEventListener('abort', () => server?.kill(signals.received));
   const start = (variables: NodeJS.ProcessEnv): ChildProcess => {
     const env = { ...environment, ...variables };
-    // The server notices by the channel if this process is gone.
+    // The IPC channel lets the server detect that the supervisor has died.
     server = spawn(command, words, { stdio: ['inherit', 'inherit', 'inherit', 'ipc'], env });
     return server;
   };

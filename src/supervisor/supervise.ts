@@ -1,4 +1,7 @@
-/** The program that replaces `leasehold run` and `leasehold server`: see become-supervisor.ts. */
+/**
+ * Entry point of the supervisor program, which replaces the process of `leasehold run` or `leasehold server`. See
+ * become-supervisor.ts.
+ */
 import { superviseCommand } from './application.ts';
 import { NODE_OPTIONS_OF_COMMAND, SUPERVISED_SERVER } from './become-supervisor.ts';
 import { superviseServer } from './supervise-server.ts';

@@ -3,15 +3,15 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { isatty } from 'node:tty';
 import type { CommandLine } from './watchdog/watchdog-messages.ts';
 
-/** The shell needs this long at most to give the terminal to a command. */
+/** How long to wait for the shell to move a command to the foreground. */
 const LONGEST_MOVE_MS = 1_000;
 
-/** Needed to run a command in the terminal. Small images do not have it. */
+/** Needed to run a command in the terminal. Minimal container images have no shell. */
 export const SHELL = '/bin/sh';
 
 /**
- * What the command reads. It gets the terminal only if both stdin and stdout are one: in `leasehold
- * exec ... | less`, `less` needs it.
+ * Chooses the command's stdin. The command gets the terminal only if both stdin and stdout are terminals: in
+ * `leasehold exec ... | less`, `less` needs it.
  */
 export function inputOfCommand(): CommandLine['input'] {
   if (!isatty(0)) return 'inherit';
@@ -25,21 +25,24 @@ export function isForeground(id = 'self'): boolean {
   return group === foregroundGroup;
 }
 
-/** Waits until the shell has given the terminal to the command, which may look at once whether it has it. */
+/**
+ * Waits until the shell has moved the command to the foreground, because the command may check that as soon as it
+ * starts.
+ */
 export async function untilForeground(id: string): Promise<void> {
   const until = performance.now() + LONGEST_MOVE_MS;
   while (!isForeground(id) && performance.now() < until) await delay(1);
 }
 
-/** Whether a shell can continue this process after it has stopped. If the process leads its session, there is none. */
+/** Whether a shell can resume this process after it is stopped. A session leader has no such shell. */
 export function canBeResumed(): boolean {
   const [, , , session] = statusOf('self');
   return session !== String(process.pid);
 }
 
 /**
- * Whether this process is a job of a shell, in a process group of its own. Only then does the shell
- * notice that it stops. A script does not, and would wait forever.
+ * Whether this process is a shell job with its own process group. Only then does the shell notice when the process is
+ * stopped. A script would wait forever.
  */
 export function isJob(): boolean {
   const [, , group, session] = statusOf('self');
@@ -60,16 +63,16 @@ export function statusOf(id: string): string[] {
 }
 
 /**
- * Runs a command in its own process group in the foreground of the terminal. Only a process in the
- * terminal's session can do that. Node cannot, but a POSIX shell with job control can.
+ * Runs a command in its own process group in the foreground of the terminal. Only a process in the terminal's session
+ * can do that. Node cannot, but a POSIX shell with job control can.
  *
- * The job writes its process id, which is also its group, to file descriptor 3, and starts after it
- * has read a line from 4. Descriptor 5 is the command's stderr; that of the shell has to be the
- * terminal, as bash looks for it there. The job starts in the background and is then moved to the
- * front, as bash, unlike dash, gives the terminal to a job of a script only that way.
+ * The job writes its PID, which is also its process group, to file descriptor 3, and starts after it has read a line
+ * from descriptor 4. Descriptor 5 is the command's stderr, because bash expects the terminal on its own stderr. The job
+ * starts in the background and is then moved to the foreground: unlike dash, bash gives the terminal to a script's job
+ * only that way.
  *
- * If the job was stopped (status 128 plus a signal from 17 to 22), the shell reports that and reads
- * how to continue. This is no loop, as bash leaves a loop when a job stops.
+ * If the job is stopped (status 128 plus a signal from 17 to 22), the shell reports that and reads how to resume it.
+ * The script uses recursion, because bash leaves a loop when a job stops.
  */
 export const TERMINAL_SCRIPT = `
 set -m

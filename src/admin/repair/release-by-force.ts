@@ -20,7 +20,7 @@ import {
   type SessionState,
 } from '../../session/session-state.ts';
 
-/** One holder of a lock, as the user saw it. */
+/** One holder of a lock, as it was shown to the user. */
 export interface Holder {
   readonly record: LockRecord;
   readonly id: string;
@@ -34,21 +34,23 @@ export type Released =
   | {
       readonly kind: 'released';
       readonly granted: readonly Entry[];
-      /** Nobody was left, so the Lease was deleted. */
+      /** Whether the Lease was deleted because it had no holders or waiters left. */
       readonly deleted: boolean;
-      /** False if the answer was lost. The attempt is not in the record any more, for whatever reason. */
+      /**
+       * False if the response was lost: the attempt is no longer in the record, but another client may have removed it.
+       */
       readonly confirmed: boolean;
     }
   /** The attempt did not hold the lock any more, so nothing was changed. */
   | { readonly kind: 'gone'; readonly holders: readonly Entry[] }
-  /** The session was silent and renews again, so nothing was changed. */
+  /** The session had stopped renewing but has resumed, so nothing was changed. */
   | { readonly kind: 'revived' };
 
 /**
  * Finds the holder of a lock and the state of its session. Sends two GETs.
  *
- * @param attempt - which holder, if there are several or it cannot be read
- * @returns no `record` if the lock is free; no `holder` if that is not clear
+ * @param attempt - selects the holder, if there are several or its entry is unreadable
+ * @returns no `record` if the lock is free; no `holder` unless exactly one holder matches
  * @throws LeaseholdError `FOREIGN_LEASE`, or if the Lease cannot be read
  */
 export async function findHolder(
@@ -77,11 +79,11 @@ export function holderIds(record: LockRecord): string[] {
 }
 
 /**
- * Removes one holder from the record and grants the lock to the next waiter in one write. This
- * steals the lock, as the holder's process may be at work. Other holders keep it.
+ * Removes one holder from the record and grants the lock to the next waiter, in one write. This steals the lock,
+ * because the holder's process may still be working. Other holders of a shared lock keep it.
  *
- * Sends a GET for the session and for each waiter up to the first one that may live, and one PUT or
- * DELETE. Call {@link tellHolder} after it.
+ * Sends a GET for the holder's session and for each waiter up to the first that may be alive, then one PUT or DELETE.
+ * Call {@link notifyHolder} afterwards.
  *
  * @throws LeaseholdError if the write fails, or its result is unknown
  */
@@ -95,7 +97,7 @@ export async function releaseHolder(workshop: Workshop, holder: Holder): Promise
   let sent: Settlement | undefined;
   let isOut = false;
   return compareAndSwap<Released>(workshop, lock, holder.record, (lease, inDoubt) => {
-    // A Lease that has been replaced by something else is held by nobody.
+    // If the Lease is no longer a lock, it has no holders.
     const record = recordIn(lease);
     if (!lease || !record || !holderIds(record).includes(holder.id)) {
       return { result: afterwards(record, inDoubt || isOut ? sent : undefined) };
@@ -110,9 +112,9 @@ export async function releaseHolder(workshop: Workshop, holder: Holder): Promise
           settlement,
           REVOKER.repair,
         );
-        // The guard wants two writes, and the first one has removed the holder.
+        // The guard required two writes, and the first one has already removed the holder.
         if (left) isOut = true;
-        // The guard refuses this as long as the session lives, so do not retry.
+        // The guard rejects this write as long as the session is alive, so do not retry.
         if (lives && outcome.kind === 'refused' && guardSaysAlive(outcome.message)) {
           throw errorOf(outcome, `release lock ${lock}`);
         }
@@ -124,10 +126,10 @@ export async function releaseHolder(workshop: Workshop, holder: Holder): Promise
 }
 
 /**
- * Asks the process that has lost the lock to read the record. If it does not watch the lock, it
- * notices at its next renewal, within a third of the TTL. Errors are ignored. Sends one PATCH.
+ * Challenges the process that lost the lock, so that it rereads the record. If it does not watch the lock, it notices
+ * the loss at its next renewal, within a third of the TTL. Errors are ignored. Sends one PATCH.
  *
- * @returns whether the process was asked
+ * @returns whether the challenge was written
  */
 export async function tellHolder({ api }: Workshop, holder: Holder): Promise<boolean> {
   const { entry, session } = holder;
@@ -138,7 +140,7 @@ export async function tellHolder({ api }: Workshop, holder: Holder): Promise<boo
   return (await api.patch(name, { metadata: { uid, annotations } }, limits)).kind === 'done';
 }
 
-/** Whether the session was silent when the user decided, and has renewed since. */
+/** Whether the session had stopped renewing when the user confirmed, but has renewed since. */
 async function hasRevived(workshop: Workshop, { entry, session }: Holder): Promise<boolean> {
   if (!entry || session?.state !== 'present' || !isSilent(session)) return false;
   const now = await readSession(workshop, entry.session, entry.sessionUid);
@@ -146,12 +148,15 @@ async function hasRevived(workshop: Workshop, { entry, session }: Holder): Promi
   return heartbeat(now.lease, entry.sessionUid) !== heartbeat(session.lease, entry.sessionUid);
 }
 
-/** Whether the session has not renewed for longer than a living process takes. */
+/** Whether the session's last renewal is older than it can be for a live process. */
 export function isSilent(session: PresentSession): boolean {
   return session.renewedAgo !== undefined && session.renewedAgo > session.ttl / 3 + 2_000;
 }
 
-/** Waiters at the head of the queue that are surely dead. A grant to one of them would cost a TTL. */
+/**
+ * Returns the waiters at the head of the queue that are known to be dead. Granting the lock to one would block it for a
+ * TTL.
+ */
 async function deadWaiters(
   workshop: Pick<Workshop, 'api'>,
   record: LockRecord,
@@ -166,7 +171,7 @@ async function deadWaiters(
   return dead;
 }
 
-/** The record without one holder, whose entry need not be readable. */
+/** Returns the change that removes one holder from the record, even if its entry is unreadable. */
 function without(record: LockRecord, id: string, isDead: (entry: Entry) => boolean): RecordChange {
   const unreadableHolders = record.unreadableHolders.filter((other) => other !== id);
   const settlement = settle({ ...record, unreadableHolders }, isDead, id);
@@ -184,7 +189,7 @@ function outcomeOf(settlement: Settlement): Released {
   return { kind: 'released', granted, deleted: settlement.action === 'delete', confirmed: true };
 }
 
-/** The result if the attempt is not in the record: this call has removed it, or somebody else has. */
+/** The result when the attempt is no longer in the record, whether this call or another client removed it. */
 function afterwards(record: LockRecord | undefined, sent: Settlement | undefined): Released {
   const holders = record?.holders ?? [];
   if (!sent) return { kind: 'gone', holders };

@@ -15,39 +15,39 @@ import { isMissing } from '../../kube/outcome.ts';
 import { errorOf, foundBy, isTemporary } from '../../kube/status-error.ts';
 import { compareAndSwap, type Workshop } from '../../kube/lease/compare-and-swap.ts';
 
-/** The term of a leader, as the user saw it. */
+/** A leader's term, as it was shown to the user. */
 export interface ShownTerm {
   readonly lease: Lease;
-  /** The server's clock when it returned the Lease: milliseconds since the epoch. */
+  /** The API server's time when it returned the Lease, in milliseconds since the epoch. */
   readonly serverTime: number | undefined;
 }
 
 export type Asked =
-  /** The Lease with the request, or after the forced release. */
+  /** The write succeeded. `lease` has the resignation request, or is released. */
   | { readonly kind: 'written'; readonly lease: Lease }
-  /** The term has ended. `inDoubt`: perhaps by this call, whose answer was lost. */
+  /** The term has already ended. With `inDoubt`, a write of this call whose response was lost may have ended it. */
   | { readonly kind: 'over'; readonly lease: Lease | undefined; readonly inDoubt: boolean };
 
 export type Awaited =
   | {
       readonly kind: 'resigned';
-      /** The Lease of the next leader. Undefined if there was none within the time. */
+      /** The Lease with the next leader. Undefined if no successor appeared in time. */
       readonly lease: Lease | undefined;
     }
   | {
       readonly kind: 'still-leads';
-      /** Whether the leader has renewed since it was asked. */
+      /** Whether the leader has renewed since the resignation request was written. */
       readonly renewed: boolean;
     };
 
 const LOOK_EVERY_MS = 200;
 
 /**
- * Reads the term that goes on, or the last one if nobody leads. Sends one GET.
+ * Reads the current term, or the last one if there is no leader. Sends one GET.
  *
  * @returns undefined if there is no Lease
- * @throws LeaseholdError `FOREIGN_LEASE` if the Lease is a lock, a session, or an election that the
- * API server decides; or if it cannot be read
+ * @throws LeaseholdError `FOREIGN_LEASE` if the Lease is a lock, a session, or a coordinated election, which the API
+ *   server decides; or if it cannot be read
  */
 export async function findLeader(workshop: Workshop, name: string): Promise<ShownTerm | undefined> {
   const read = foundBy(await workshop.api.get(name), `election ${name}`);
@@ -57,21 +57,21 @@ export async function findLeader(workshop: Workshop, name: string): Promise<Show
   if (role !== undefined) {
     throw new LeaseholdError(
       'FOREIGN_LEASE',
-      `Lease ${name} is a ${role} of leasehold and no election${role === 'lock' ? ': see leasehold release' : role === 'session' ? ': see leasehold revoke' : ''}`,
+      `Lease ${name} is a ${role} of leasehold, not an election${role === 'lock' ? ': see leasehold release' : role === 'session' ? ': see leasehold revoke' : ''}`,
     );
   }
   checkElection(lease);
   if (!hasTerms(lease)) {
     throw new LeaseholdError(
       'FOREIGN_LEASE',
-      `Lease ${name} does not say since when its holder has it (spec.acquireTime), so it is a heartbeat and no election`,
+      `Lease ${name} has no spec.acquireTime, so it is a heartbeat, not an election`,
     );
   }
   return { lease, serverTime: read.serverTime };
 }
 
 /**
- * Asks the leader of this term to resign. A leader of a later term is not asked.
+ * Writes a request that the leader of this term resigns. It never applies to a later term.
  *
  * @throws LeaseholdError if the write fails, or its result is unknown
  */
@@ -82,15 +82,15 @@ export function askToResign(
 ): Promise<Asked> {
   return rewrite(workshop, term, (lease) => {
     const wanted = withResignRequest(lease, to);
-    // An earlier attempt or somebody else has asked already.
+    // Skip the write if an earlier try or another client has already made the same request.
     const asked = resignRequest(lease);
     return asked && asked.transferTo === to ? undefined : wanted;
   });
 }
 
 /**
- * Releases the Lease in the leader's name, like client-go's own release. The leader does not know,
- * so two processes may lead until it notices.
+ * Releases the Lease on behalf of the leader, in the way client-go does. The leader is not notified, so two processes
+ * may lead until it notices.
  *
  * @throws LeaseholdError if the write fails, or its result is unknown
  */
@@ -105,12 +105,11 @@ export function forceResign(
 }
 
 /**
- * Waits until the term has ended, and then until somebody else leads. Sends a GET every 200 ms.
+ * Waits until the term has ended, and then until there is a new leader. Sends a GET every 200 ms.
  *
- * @param asked - the Lease after the request
- * @param timeout - total time: milliseconds
- * @param settle - how long to wait for the next leader: milliseconds
- * @throws LeaseholdError if the Lease cannot be read. Temporary errors are thrown only when the time is over
+ * @param requested - the Lease as it was after the resignation request
+ * @param times - in milliseconds: the total `timeout`, and in `settle` how long to wait for the next leader
+ * @throws LeaseholdError if the Lease cannot be read. Temporary errors are thrown only after the timeout
  */
 export async function awaitResignation(
   { api, clock }: Workshop,
@@ -161,8 +160,7 @@ function rewrite(
 }
 
 /**
- * Whether it is the same object, leader and term. `acquireTime` distinguishes terms of a Lease that
- * was created again.
+ * Whether both Leases have the same UID, leader and term. `acquireTime` distinguishes the terms of a recreated Lease.
  */
 function isSameTerm(lease: Lease, shown: Lease): boolean {
   return (

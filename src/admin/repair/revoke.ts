@@ -26,30 +26,30 @@ export interface Involvement {
 export type Revoked =
   | { readonly kind: 'revoked'; readonly lease: Lease }
   | { readonly kind: 'already'; readonly lease: Lease }
-  /** The session was silent and renews again, so nothing was changed. */
+  /** The session had stopped renewing but has resumed, so nothing was changed. */
   | { readonly kind: 'revived' }
   /** The session does not exist any more, so nothing was changed. */
   | { readonly kind: 'gone' };
 
-/** The Lease has lost its label, so nobody knows whose it is. */
+/** The Lease has lost its role label, so it may belong to another program. */
 interface Foreign {
   readonly kind: 'foreign';
 }
 
-/** What has happened to one lock of a revoked session. */
+/** The result of settling one lock of a revoked session. */
 export interface SettledLock {
   readonly lease: Lease;
   /** Whether the session held the lock. If not, it waited. */
   readonly held: boolean;
-  /** The new holders. A waiter may have been faster than this call. */
+  /** The new holders, whether this call or a faster waiter granted them the lock. */
   readonly holders: readonly Entry[];
-  /** Nobody was left, so the Lease was deleted. */
+  /** Whether the Lease was deleted because it had no holders or waiters left. */
   readonly deleted: boolean;
-  /** Why the lock could not be settled. A waiter will do it. */
+  /** The error, if the lock could not be settled. A waiter then settles it. */
   readonly error: unknown;
 }
 
-/** Finds the locks that name the session. Sends one LIST in pages. */
+/** Finds the locks that the session holds or waits for. Sends one paginated LIST. */
 export async function locksOf(
   list: ListLeases,
   session: { name: string; uid: string },
@@ -61,10 +61,10 @@ export async function locksOf(
 }
 
 /**
- * Blanks a session by compare-and-swap, which ends it for good.
+ * Revokes a session permanently, by clearing its holder with a compare-and-swap.
  *
- * @param session - the session as the user saw it
- * @param alive - whether the user knew that it lives; if not, a renewal since then prevents the revocation
+ * @param session - the session as it was shown to the user
+ * @param alive - whether the user knew that the session is alive; if not, any later renewal prevents the revocation
  * @throws LeaseholdError if the write fails, or its result is unknown
  */
 export async function revoke(
@@ -80,7 +80,7 @@ export async function revoke(
 }
 
 /**
- * Blanks a session that was read, if `mayRevoke` agrees. It is called before each write with the session as it then is.
+ * Revokes a session if `mayRevoke` returns true. `mayRevoke` is called with the current Lease before each write.
  *
  * @throws LeaseholdError if the write fails, or its result is unknown
  */
@@ -95,7 +95,7 @@ export function revokeIf(
     const state = lease ? sessionState(lease, undefined, uid).state : 'missing';
     if (!lease || state === 'missing') return { result: { kind: 'gone' } };
     if (state === 'foreign') return { result: { kind: 'foreign' } };
-    // A blank session stays blank, so it does not matter who wrote that.
+    // Revocation is permanent, so it does not matter which client wrote it.
     if (state === 'blank') return { result: { kind: inDoubt ? 'revoked' : 'already', lease } };
     if (!mayRevoke(lease)) return { result: { kind: 'revived' } };
     const next = blanked(lease, microTime(clock.wall()));
@@ -107,9 +107,9 @@ export function revokeIf(
 }
 
 /**
- * Removes a revoked session from all locks and grants them to the next waiters, by the same settlement as waiters.
- * Sends one LIST after the session is blank, so that it includes everything that the session has acquired, and one
- * write for each lock. Holds with a lock-delay are left to waiters.
+ * Removes a revoked session from all locks and grants them to the next waiters, with the same `settle` function as
+ * clients. Sends one LIST and one write for each lock. The LIST follows the revocation, so it includes every lock that
+ * the session acquired. Holds with a lock-delay are left to the waiters.
  */
 export async function settleLocks(
   workshop: Workshop,
@@ -132,12 +132,12 @@ export async function settleLocks(
   return settled;
 }
 
-/** Deletes a blank session, unless it has changed since it was read. */
+/** Deletes a revoked session, unless it has changed since it was read. */
 export async function bury({ api }: Pick<Workshop, 'api'>, lease: Lease): Promise<boolean> {
   return (await api.remove(lease)).kind === 'done';
 }
 
-/** @param revoked - counts as dead, even if the list was read before it was blank */
+/** @param revoked - a session that counts as dead, even if the LIST does not show its revocation yet */
 async function survey(
   list: ListLeases,
   revoked: { name: string; uid: string } | undefined,
@@ -156,7 +156,7 @@ async function survey(
   const isDead = (entry: Entry): boolean => {
     const lease = sessions.get(entry.session);
     const state = lease && sessionState(lease, undefined, entry.sessionUid);
-    // The lock-delay is left to the waiters, who measure it.
+    // Leave entries with a lock-delay to the waiters, which time the delay.
     if (lockDelayOf(entry) > 0) return state !== undefined && isDisowned(state, entry.id);
     if (revoked && isOf(revoked)(entry)) return true;
     return state !== undefined && isKnownDead(state, entry.id);
@@ -183,12 +183,12 @@ export function isOf({
 type State = Pick<SettledLock, 'holders' | 'deleted' | 'error'>;
 
 /**
- * Removes dead entries from one lock and grants it to the next waiter. Sends one write if there is anything to
- * change. If nobody is left, the guard may want two more, as it has to see the empty record before the deletion.
+ * Removes dead entries from one lock and grants it to the next waiter. Sends one write if anything changes. If no entry
+ * is left, the guard may require two more, because it only allows the deletion of an empty record.
  *
- * @throws LeaseholdError if the write fails
- * @param isDead - called again after a conflict, for all entries in the record
+ * @param isDead - called again for all entries after a conflict
  * @param fieldManager - the field manager of the write
+ * @throws LeaseholdError if the write fails
  */
 export function settleLock(
   workshop: Workshop,

@@ -152,8 +152,8 @@ export class Cache {
         }
         const [what, error] =
           kind === 'leases'
-            ? ['follow locks and jobs', listError(failure, { namespace }, ['list', 'watch'])]
-            : ['follow Pods', errorOf(failure, 'list and watch Pods')];
+            ? ['watch locks and jobs', listError(failure, { namespace }, ['list', 'watch'])]
+            : ['watch Pods', errorOf(failure, 'list and watch Pods')];
         this.#options.report({ type: 'failed', what, error });
       },
       heard: onData,

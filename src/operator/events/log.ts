@@ -25,7 +25,7 @@ export function operatorLog(logger: EventLogger, clock: Clock): Reporter {
     if (recentErrors.size > 100) recentErrors.clear();
     recentErrors.set(error, { loggedAt: now, untold: 0 });
     const untold = recent && recent.untold > 0 ? { untold: recent.untold } : {};
-    logger.warn({ event: 'failed', error, ...untold }, `cannot ${report.what}; tries again`);
+    logger.warn({ event: 'failed', error, ...untold }, `cannot ${report.what}; will retry`);
   };
 }
 

@@ -56,7 +56,7 @@ function pattern(source: string): RegExp {
   try {
     return new RegExp(source, 'u');
   } catch (error) {
-    throw invalidPattern(`is no regular expression (${textOf(error)})`);
+    throw invalidPattern(`is not a valid regular expression (${textOf(error)})`);
   }
 }
 

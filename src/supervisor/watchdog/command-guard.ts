@@ -20,23 +20,25 @@ interface Protection {
   readonly signal: AbortSignal;
 }
 
-/** `unwatched`: the command was ended because the watchdog died. */
+/** `unwatched`: the command was terminated because the watchdog died. */
 type Ending =
   | Extract<FromWatchdog, { type: 'failed' | 'ended' | 'terminated' }>
   | { readonly type: 'unwatched' };
 
-/** Half of the margin is left to the command after SIGTERM. The other half is for SIGKILL and late timers. */
+/**
+ * The command gets half of the margin to exit after SIGTERM. The other half is reserved for SIGKILL and late timers.
+ */
 const SHARE_OF_SIGTERM = 0.5;
-/** If the command still runs this share of the margin after its time for SIGKILL, the watchdog is considered stuck. */
+/** If the command still runs this fraction of the margin after SIGKILL was due, the watchdog is considered stuck. */
 const SHARE_OF_SIGKILL = 0.1;
 const SHORTEST_POLL_MS = 10;
-/** After the watchdog has died, a command that it had just started may still appear for this long. */
+/** How long after the watchdog's death to search for a command that it started but could not report. */
 const UNTOLD_MS = 500;
 const LONGEST_POLL_MS = 1_000;
 
 /**
- * Runs one command under a watchdog (`watchdog.ts`) and tells that how long the command may run. It
- * is created while the lock is still waited for, so that the command starts without delay.
+ * Runs one command under a watchdog process (`watchdog.ts`), and sends the watchdog the deadline until which the
+ * command may run. It is created while waiting for the lock, so that the command starts without delay.
  */
 export class Guard implements SignalReceiver {
   readonly #margin: number;
@@ -46,16 +48,16 @@ export class Guard implements SignalReceiver {
   readonly #watchdog: ChildProcess;
   readonly #ended = Promise.withResolvers<Ending>();
   #group: number | undefined;
-  /** Whether the watchdog was told to start the command and has not answered yet. */
+  /** Whether the watchdog has received `start` and has not responded yet. */
   #starting = false;
-  /** When the command must be dead, after its lock or term was lost. */
+  /** The time by which the command must be dead. Set when its lock or term is lost. */
   #killAt: number | undefined;
   #sent: Deadline = { validUntil: 0, killAt: 0 };
   #protection: Protection | undefined;
   #timer: NodeJS.Timeout | undefined;
   #stopped = false;
 
-  /** @param margin - milliseconds between the end of our validity and the moment when somebody else may hold it */
+  /** @param margin - milliseconds from the end of our validity until another process may hold the lock or term */
   constructor(margin: number) {
     this.#margin = margin;
     this.#ownsTerminal = inputOfCommand() === 'terminal';
@@ -65,21 +67,21 @@ export class Guard implements SignalReceiver {
       // Without our own Node options, such as --inspect. NODE_OPTIONS are meant for the command.
       execArgv: ['--no-warnings'],
       stdio: ['inherit', 'inherit', 'inherit', 'ipc'],
-      // In a session of its own, signals for our process group do not reach it. But only a process
-      // of the terminal's session can watch a command in the terminal.
+      // A separate session shields the watchdog from signals to our process group. But to control a command in the
+      // terminal, the watchdog must stay in the terminal's session.
       detached: !this.#ownsTerminal,
     });
     this.#watchdog.on('message', (message: FromWatchdog) => this.#receive(message));
     this.#watchdog.on('error', () => void this.#unwatched());
-    // Unlike `exit`, this comes after all messages.
+    // Unlike `exit`, `disconnect` is emitted after all messages.
     this.#watchdog.on('disconnect', () => void this.#unwatched());
   }
 
   /**
-   * Runs the command until none of its processes runs any more, and says how it has ended if that is not by itself.
+   * Runs the command until all its processes have exited. Prints the reason if the command did not exit by itself.
    *
    * @param variables - added to the environment
-   * @returns the exit code; undefined if the command was ended because the lock or the term was lost
+   * @returns the exit code; undefined if the command was terminated because the lock or term was lost
    */
   async run(
     [command = '', ...commandArguments]: readonly string[],
@@ -110,7 +112,7 @@ export class Guard implements SignalReceiver {
     }
   }
 
-  /** Ends the watchdog if it has no command. */
+  /** Makes the watchdog exit if it has no command. */
   dismiss(): void {
     if (this.#watchdog.connected) this.#watchdog.disconnect();
   }
@@ -121,7 +123,7 @@ export class Guard implements SignalReceiver {
 
   suspend(): void {
     if (!canBeResumed()) return;
-    // Not SIGTSTP: the kernel ignores it in a process group that no shell could continue.
+    // Use SIGSTOP, because the kernel ignores SIGTSTP in an orphaned process group.
     this.#send({ type: 'signal', signal: 'SIGSTOP' }, () => process.kill(process.pid, 'SIGSTOP'));
   }
 
@@ -144,7 +146,7 @@ export class Guard implements SignalReceiver {
           break;
         }
         this.#stopped = true;
-        // The user's shell waits until we stop, too. Then it takes the terminal back.
+        // Stop this process too: only then does the user's shell take the terminal back.
         process.kill(process.pid, 'SIGSTOP');
         break;
       default:
@@ -153,7 +155,7 @@ export class Guard implements SignalReceiver {
     }
   }
 
-  /** Tells the watchdog the new deadline after each renewal. */
+  /** Polls the validity, and sends the watchdog the new deadline after each renewal. */
   #extend(): void {
     const protection = this.#protection;
     if (!protection) return;
@@ -172,7 +174,10 @@ export class Guard implements SignalReceiver {
     this.#timer = setTimeout(() => this.#extend(), pollMs);
   }
 
-  /** If the process is paused between the two readings, the deadline is too early, never too late. */
+  /**
+   * Computes the current deadline. A process pause between the two clock readings can only make it earlier, never
+   * later.
+   */
   #deadline(): Deadline {
     const now = machineNow();
     const validUntil = now + (this.#protection?.validFor ?? 0);
@@ -180,19 +185,20 @@ export class Guard implements SignalReceiver {
   }
 
   /**
-   * Tells the command to end. If somebody asked for the end of a term, the term is still valid and
-   * renewed until the command has ended, which may take its time.
+   * Requests that the command exits. After a request to resign, the term stays valid and is renewed until the command
+   * has exited, so the command may take as long as it needs.
    */
   #stop(isTerminating: boolean): void {
     if (!this.#protection?.validFor) this.#end();
-    // Many programs end at once after a second SIGTERM, so send only one.
+    // Many programs exit immediately on a second SIGTERM, so send only one.
     else if (!isTerminating) this.#send({ type: 'end', killAt: this.#sent.killAt });
   }
 
   #end(): void {
     const killAt = (this.#killAt ??= this.#latest);
     this.#send({ type: 'end', killAt });
-    // If the watchdog does not end the command in time, for example because it was stopped, {@link #unwatched} does.
+    // If the watchdog does not kill the command in time, for example because it is stopped, kill the watchdog.
+    // {@link #onWatchdogExit} then kills the command.
     const backstop = killAt - machineNow() + this.#margin * SHARE_OF_SIGKILL;
     setTimeout(() => this.#watchdog.kill('SIGKILL'), Math.max(0, backstop)).unref();
   }
@@ -210,13 +216,13 @@ export class Guard implements SignalReceiver {
     this.#ended.resolve({ type: this.#killAt === undefined ? 'unwatched' : 'terminated' });
   }
 
-  /** When a command must be dead that is told to end at this moment. */
+  /** The time by which the command must be dead if its termination starts now. */
   get #latest(): number {
     return Math.min(this.#sent.killAt, machineNow() + this.#margin * SHARE_OF_SIGTERM);
   }
 
   #send(message: ToWatchdog, sent?: () => void): void {
-    // If the channel is closed, the watchdog has died, and {@link #unwatched} ends the command.
+    // If the channel is closed, the watchdog has died, and {@link #onWatchdogExit} terminates the command.
     if (this.#watchdog.connected) this.#watchdog.send(message, () => sent?.());
   }
 }

@@ -4,11 +4,10 @@ import { statusOf } from '../terminal.ts';
 
 const POLL_MS = 10;
 /**
- * Prefix of the environment variable that marks the processes of a command. The process id of its
- * `leasehold exec` follows.
+ * Prefix of the environment variable that marks the processes of a command. The suffix is the PID of `leasehold exec`.
  */
 const UNDER = 'LEASEHOLD_UNDER_';
-/** Set for the watchdog but not for its command: the session that its `leasehold exec` runs in. */
+/** Environment variable of the watchdog, but not of its command: the Unix session ID of its `leasehold exec`. */
 const WATCHES_IN = 'LEASEHOLD_WATCHES_IN';
 
 interface Living {
@@ -17,16 +16,16 @@ interface Living {
 }
 
 /**
- * The processes of a command: its process group, and the groups that a shell in it has created for
- * jobs. A process that has left the session, as with `setsid`, does not count. But the watchdog of
- * a nested `leasehold exec` does, as it stands for a command with a session of its own.
+ * The processes of a command: its process group, and the groups that a shell in it has created for jobs. A process that
+ * has left the Unix session, as with `setsid`, is excluded. The watchdog of a nested `leasehold exec` is included,
+ * because it represents a command that runs in a separate session.
  */
 export class CommandProcesses {
   readonly #group: number;
   readonly #mark: string;
 
   /**
-   * @param group - the process group of the command, which is the id of its first process
+   * @param group - the command's process group, which equals the PID of its first process
    * @param mark - see {@link ownMark}
    */
   constructor(group: number, mark: string) {
@@ -39,17 +38,19 @@ export class CommandProcesses {
     signalGroup(this.#group, signal);
   }
 
-  /** Whether the command itself still runs, and not only processes that it has left behind. */
+  /** Whether the command's first process is still running, as opposed to only its leftover children. */
   get isLed(): boolean {
     return stateOf(this.#group) !== 'gone';
   }
 
   get running(): boolean {
-    // One look can miss a process that forks and ends meanwhile. A second look finds its child.
+    // Scan twice: one scan can miss a process that forks and exits during it, but the second finds the child.
     return this.#groups().length > 0 || this.#groups().length > 0;
   }
 
-  /** Resolves with `false` if any of them still runs when `isLate` returns `true`. */
+  /**
+   * Waits until all processes have exited. Resolves with `false` if any is still running when `isLate` returns `true`.
+   */
   async untilGone(isLate: () => boolean): Promise<boolean> {
     while (this.running) {
       if (isLate()) return false;
@@ -58,7 +59,7 @@ export class CommandProcesses {
     return true;
   }
 
-  /** Sends SIGTERM, and SIGKILL once `isLate` returns `true`. Resolves when none of them runs any more. */
+  /** Sends SIGTERM, and SIGKILL once `isLate` returns `true`. Resolves when all processes have exited. */
   async end(isLate: () => boolean): Promise<void> {
     const groups = this.#groups();
     for (const group of groups) signalGroup(group, 'SIGTERM');
@@ -67,14 +68,15 @@ export class CommandProcesses {
     if (await this.untilGone(isLate)) return;
     while (this.running) {
       for (const group of this.#groups()) {
-        // A watchdog without its `leasehold exec` kills its command and ends. It may have been stopped.
+        // Do not kill a nested watchdog: once its `leasehold exec` is dead, it kills its own command and exits. Resume
+        // it in case it is stopped.
         signalGroup(group, watchesIn(group) === undefined ? 'SIGKILL' : 'SIGCONT');
       }
       await delay(POLL_MS);
     }
   }
 
-  /** The process groups with a living process. */
+  /** Returns the command's process groups that have a live process. */
   #groups(): number[] {
     const state = stateOf(-this.#group);
     const ids = processIds();
@@ -85,7 +87,7 @@ export class CommandProcesses {
       // In a terminal, the session belongs to the user's shell, which may have other jobs.
       if (session === own?.session) return group !== own.group && isMarked(id, this.#mark);
       if (session !== id || !isMarked(id, this.#mark)) return false;
-      // Nor does the watchdog of a nested `leasehold exec` count if that has left the session.
+      // A nested watchdog counts only if its `leasehold exec` has not left the session.
       const watched = watchesIn(id);
       return watched !== undefined && (watched === this.#group || watched === own?.session);
     };
@@ -93,7 +95,7 @@ export class CommandProcesses {
       const process = living(id);
       return process && isOne(id, process) ? process.group : [];
     });
-    // It may belong to another user now and be hidden.
+    // The group may now belong to another user, and be hidden in `/proc`.
     if (state === 'foreign') found.push(this.#group);
     return [...new Set(found)];
   }
@@ -150,8 +152,8 @@ function processIds(): number[] {
 }
 
 /**
- * Undefined for dead processes and for zombies. These may stay forever in a container whose first
- * process does not reap orphans.
+ * Returns the group and session of a live process. Zombies count as dead, because they may remain forever in a
+ * container whose PID 1 does not reap orphans.
  */
 function living(id: number): Living | undefined {
   const [state, , group, session] = statusOf(String(id));

@@ -1,7 +1,7 @@
 /** The messages between `leasehold exec` and its watchdog. Times are milliseconds of {@link machineNow}. */
 
 export interface Deadline {
-  /** When the watchdog sends SIGTERM, as the lock is not valid any more. */
+  /** When the lock's validity ends and the watchdog sends SIGTERM. */
   readonly validUntil: number;
   readonly killAt: number;
 }
@@ -22,7 +22,7 @@ export interface CommandLine {
 export type ToWatchdog =
   | { readonly type: 'start'; readonly line: CommandLine; readonly deadline: Deadline }
   | { readonly type: 'extend'; readonly deadline: Deadline }
-  /** End the command. As long as the lock is valid, `extend` may still follow. */
+  /** Terminate the command. While the lock is valid, `extend` may still follow. */
   | { readonly type: 'end'; readonly killAt: number }
   | { readonly type: 'signal'; readonly signal: NodeJS.Signals }
   /** After `stopped`: continue the command, in the foreground or in the background of the terminal. */
@@ -33,14 +33,14 @@ export type FromWatchdog =
   /** The command in the terminal was suspended, for example by Ctrl-Z. */
   | { readonly type: 'stopped' }
   | { readonly type: 'failed'; readonly code: string; readonly message: string }
-  /** The watchdog has ended it, because a deadline had passed or it was told to. None of its processes runs any more. */
+  /** The watchdog terminated the command, on request or because a deadline passed. All its processes have exited. */
   | { readonly type: 'terminated' }
-  /** The command has ended by itself, and none of its processes runs any more. */
+  /** The command exited by itself, and all its processes have exited. */
   | {
       readonly type: 'ended';
       readonly code: number | null;
       readonly signal: NodeJS.Signals | null;
-      /** Whether processes that the command had left behind had to be ended. */
+      /** Whether the watchdog had to terminate processes that the command left behind. */
       readonly leftovers: boolean;
     };
 

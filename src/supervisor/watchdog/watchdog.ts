@@ -14,28 +14,28 @@ import { say } from '../../cli-runtime/stderr.ts';
 import { SHELL, TERMINAL_SCRIPT, untilForeground } from '../terminal.ts';
 
 /**
- * The process between `leasehold exec` and its command. As the parent of the command it ends it
- * when the last known deadline has passed or `leasehold exec` is gone. This works even if
- * `leasehold exec` was killed, stopped or stalled.
+ * The process between `leasehold exec` and its command. As the command's parent, it terminates the command when the
+ * last known deadline has passed or `leasehold exec` has died. This works even if `leasehold exec` was killed, stopped
+ * or stalled.
  *
  *     idle --start--> running --the command ends--> leftovers --its group is gone--> ended
  *                     running, leftovers --deadline | end | exec is gone--> ending --> ended
  *
- * It imports as little as possible, as one of these processes runs beside each command.
+ * It imports as little as possible, because every command has its own watchdog process.
  */
 
-/** After the machine wakes up, the watchdog notices within this time that a deadline has passed. */
+/** After the machine resumes from suspend, the watchdog notices within this time that a deadline has passed. */
 const TICK_MS = 250;
 /**
- * Processes that the command leaves in its process group may run this much longer. The last process
- * of a pipeline may still have something to write.
+ * Grace period for processes that outlive the command in its process group. The last process of a pipeline may still
+ * have output to write.
  */
 const LEFTOVERS_MS = 1_000;
 
 const clock = systemClock();
 let command: Command | undefined;
 let deadline: Deadline = { validUntil: 0, killAt: 0 };
-/** Whether `leasehold exec` has told the command to end. */
+/** Whether `leasehold exec` has requested the command's termination. */
 let isAsked = false;
 
 function receive(message: ToWatchdog): void {
@@ -77,7 +77,9 @@ function tellFailure({ code = '', message }: NodeJS.ErrnoException): void {
   send({ type: 'failed', code, message });
 }
 
-/** Whether a command that was told to end must be killed. Its leftovers may run as long as if the lock were lost now. */
+/**
+ * Whether SIGKILL is due for a terminating command. Leftover processes get the same time as if the lock were lost now.
+ */
 function isLate(): boolean {
   return clock.now() >= deadline.killAt;
 }
@@ -89,7 +91,10 @@ function watch(): void {
   else setTimeout(watch, Math.min(left, TICK_MS));
 }
 
-/** A command that was asked to end may take its time, as its term is renewed. Its leftovers may not. */
+/**
+ * Whether the deadline may be extended. A command that is terminating on request gets more time while its term is
+ * renewed. Its leftover processes do not.
+ */
 function mayTakeLonger(): boolean {
   return !command?.ending || (isAsked && command.isLed);
 }
@@ -99,15 +104,15 @@ function terminate(killAt: number): void {
   command?.terminate();
 }
 
-/** `leasehold exec` may be gone or stopped, so it cannot be asked. */
+/** Terminates the command without a request from `leasehold exec`, which may be dead or stopped. */
 function terminateUnasked(killAt = deadline.killAt): void {
   command?.abandonTerminal();
   terminate(killAt);
 }
 
 /**
- * Converts a deadline to the clock of this process, which counts the time while the machine was suspended. If the
- * process is paused between the two readings, the deadline is too early, never too late.
+ * Converts a deadline to this process's clock, which includes time during which the machine is suspended. A process
+ * pause between the two clock readings can only make the deadline earlier, never later.
  */
 function toOwnClock({ validUntil, killAt }: Deadline): Deadline {
   const own = clock.now();
@@ -118,7 +123,8 @@ function toOwnClock({ validUntil, killAt }: Deadline): Deadline {
 function send(message: FromWatchdog): void {
   const last = ['failed', 'ended', 'terminated'].includes(message.type);
   if (!process.connected) {
-    // `exit()` would wait until somebody reads the last message, while an outer `leasehold exec` may wait for us.
+    // `exit()` would block until the last message is read, while an outer `leasehold exec` may be waiting for this
+    // process.
     if (last) process.kill(process.pid, 'SIGKILL');
     return;
   }
@@ -127,7 +133,7 @@ function send(message: FromWatchdog): void {
   });
 }
 
-/** The command and its processes, as the watchdog sees them. */
+/** The command that the watchdog runs, with its child processes. */
 class Command {
   readonly #mark: string;
   readonly #child: ChildProcess;
@@ -139,7 +145,7 @@ class Command {
   #early: NodeJS.Signals[] = [];
   #ending = false;
 
-  /** @throws Error of `spawn` that Node does not report by an event: not a program, or too many arguments */
+  /** @throws Error for the failures that `spawn` throws synchronously: not an executable, or too many arguments */
   constructor(line: CommandLine) {
     this.#mark = line.mark;
     if (line.input === 'terminal') {
@@ -163,7 +169,7 @@ class Command {
     return this.#ending;
   }
 
-  /** Whether the command itself runs, and not only processes that it has left behind. */
+  /** Whether the command's first process is still running, as opposed to only its leftover children. */
   get isLed(): boolean {
     return this.#processes?.isLed ?? false;
   }
@@ -179,14 +185,14 @@ class Command {
   }
 
   /**
-   * Ends the shell without restoring the terminal. The user's own shell may have taken it back, and
-   * the shell that runs the command would take it for our process group.
+   * Kills the wrapper shell so that it cannot restore the terminal. The user's shell may have taken the terminal back,
+   * and the wrapper would reassign it to our process group.
    */
   abandonTerminal(): void {
     if (this.#shellInput) this.#child.kill('SIGKILL');
   }
 
-  /** Ends the command. `leasehold exec` is told when none of its processes runs any more. */
+  /** Terminates the command, and notifies `leasehold exec` when all its processes have exited. */
   terminate(): void {
     if (this.#ending) return;
     this.#ending = true;
@@ -217,7 +223,7 @@ class Command {
     send({ type: 'ended', code, signal, leftovers });
   }
 
-  /** A second look after an await: the compiler takes the first answer for lasting. */
+  /** A method, because TypeScript keeps a field narrowed across `await`. */
   #isEnding(): boolean {
     return this.#ending;
   }
@@ -268,7 +274,8 @@ process.on('message', receive);
 process.on('disconnect', () => {
   if (!command) process.exit();
   if (!command.ending) say('leasehold itself is gone: ending the command that the lock protects');
-  // The outer `leasehold exec` may have ended it because its own lock is lost. Then there is no time left.
+  // An outer `leasehold exec` may have killed the inner one because the outer lock is lost. So a nested command gets no
+  // grace period.
   terminateUnasked(isInner() ? clock.now() : undefined);
 });
 // `leasehold exec` forwards these signals to the command. They may also be sent to a whole process

@@ -9,20 +9,20 @@ const MOUNTS = `
 1050 1037 8:1 /var/lib/containerd/sandboxes/7f/hostname /etc/hostname rw,relatime - ext4 /dev/sda1 rw
 `;
 
-describe('the container of a process', () => {
-  it("is named by the kubelet's own mount, wherever its directory is", () => {
+describe('detecting the container of a process', () => {
+  it("reads the name from the kubelet's mount, wherever the kubelet directory is", () => {
     expect(containerOf({}, MOUNTS, UID)).toBe('main-app');
     expect(containerOf({}, MOUNTS.replaceAll('/var/lib/kubelet', '/kubelet'), UID)).toBe(
       'main-app',
     );
   });
 
-  it('is not known from the mounts of another Pod, or from none', () => {
+  it('returns undefined for the mounts of another Pod, or without mounts', () => {
     expect(containerOf({}, MOUNTS, '00000000-0000-0000-0000-000000000000')).toBeUndefined();
     expect(containerOf({}, '', UID)).toBeUndefined();
   });
 
-  it('is what LEASEHOLD_CONTAINER says', () => {
+  it('prefers LEASEHOLD_CONTAINER', () => {
     expect(containerOf({ LEASEHOLD_CONTAINER: 'other' }, MOUNTS, UID)).toBe('other');
   });
 });

@@ -13,7 +13,7 @@ import {
   session,
   stored,
   time,
-  toldAt,
+  statusStoredAt,
   verdictAt,
 } from './operator-given.ts';
 
@@ -23,8 +23,8 @@ const alive = { state: running('10:00:00') };
 const withMain = (main: object, more: object = {}): ObservedPod =>
   pod({ ...more, statuses: { main } });
 
-describe('what proves that the process of a session has ended', () => {
-  it('is the end of its container', () => {
+describe("the proof that a session's process is dead", () => {
+  it('is the termination of its container', () => {
     expect(proof(pod())).toEqual({
       pod: 'controller-0',
       podUid: 'pod-uid',
@@ -37,25 +37,25 @@ describe('what proves that the process of a session has ended', () => {
     });
   });
 
-  it('is the end of the container before the one that runs now', () => {
+  it('can be the last termination of a restarted container, but not for sessions of the new run', () => {
     expect(proof(restarted)).toMatchObject({ containerID: 'containerd://one' });
     expect(proof(restarted, session('11:30:00.000001'))).toBeUndefined();
     expect(proof(restarted, session('11:30:05.000000'))).toBeUndefined();
   });
 
-  it('is that of the right one of two ends', () => {
+  it('uses the run in which the session started if two runs have terminated', () => {
     const state = ended('11:45:00', { containerID: TWO, startedAt: time('11:30:01') });
     const looping = withMain({ state, lastState: ended() });
     expect(proof(looping)).toMatchObject({ containerID: 'containerd://one' });
     expect(proof(looping, session('11:31:00.000000'))).toMatchObject({ containerID: TWO });
   });
 
-  it('is told by the last state of a Pod that is being deleted, of whatever phase', () => {
+  it('is accepted from a Pod that is being deleted, regardless of its phase', () => {
     const metadata = { deletionTimestamp: time('11:29:00') };
     expect(proof(pod({ metadata, status: { phase: 'Failed', reason: 'Evicted' } }))).toBeDefined();
   });
 
-  it('is the end of all containers where the session does not say in which it is', () => {
+  it('requires all containers to have terminated if the session names no container', () => {
     const lease = session('11:00:00.000000', '');
     const main = { state: ended() };
     expect(proof(pod(), lease)).toBeDefined();
@@ -63,7 +63,7 @@ describe('what proves that the process of a session has ended', () => {
     for (const other of [alive, {}, { state: ended('10:59:00') }]) {
       expect(proof(pod({ statuses: { main, other } }), lease)).toBeUndefined();
     }
-    // Those that were over before the others began do not count.
+    // Init containers do not count, because they exit before the others start.
     expect(proof(pod({ spec: { initContainers: [{ name: 'setup' }] } }), lease)).toBeDefined();
     const sidecar = { name: 'sidecar', restartPolicy: 'Always' };
     for (const more of [{ initContainers: [sidecar] }, { ephemeralContainers: [{ name: 'sh' }] }]) {
@@ -72,7 +72,7 @@ describe('what proves that the process of a session has ended', () => {
   });
 });
 
-describe('what proves nothing', () => {
+describe('no proof of death follows from', () => {
   const end = (more: object): ObservedPod => withMain({ state: ended('11:30:00', more) });
   const lost = ended('11:30:00', { reason: 'ContainerStatusUnknown' });
   const conditions = [
@@ -84,7 +84,7 @@ describe('what proves nothing', () => {
       metadata: { deletionTimestamp: time('11:30:00') },
       status: { phase: 'Failed', reason: 'Evicted', conditions },
     }),
-    'a phase that says it has succeeded': withMain({}, { status: { phase: 'Succeeded' } }),
+    'the phase Succeeded alone': withMain({}, { status: { phase: 'Succeeded' } }),
     'a container whose status was lost': withMain({ state: lost }),
     'a container that containerd has not found after its restart': end({
       reason: 'Unknown',
@@ -94,50 +94,54 @@ describe('what proves nothing', () => {
       reason: 'NotFound',
       exitCode: -137,
     }),
-    'a container of whose end CRI-O knows no exit code': end({ reason: 'Error', exitCode: -1 }),
+    'a CRI-O termination with an unknown exit code': end({ reason: 'Error', exitCode: -1 }),
     'a container whose status was lost before it ran again': withMain({
       containerID: TWO,
       state: running('11:30:00'),
       lastState: lost,
     }),
-    'an end without a time': end({ finishedAt: null }),
-    "an end at Go's zero time": end({ finishedAt: '0001-01-01T00:00:00Z' }),
-    "an end at Unix' zero time": end({ finishedAt: '1970-01-01T00:00:00Z' }),
-    'an end of a container that never started': end({ startedAt: null }),
-    'an end of no container': end({ containerID: '' }),
-    'an end before the session began': withMain({ state: ended('10:59:59') }),
-    'an end in the second in which the session began': withMain({ state: ended('11:00:00') }),
-    'the end of a container that began after the session': end({ startedAt: time('11:10:00') }),
-    'an end after the start of the container that runs now: the clock was set back': withMain({
+    'a termination without a time': end({ finishedAt: null }),
+    "a termination at Go's zero time": end({ finishedAt: '0001-01-01T00:00:00Z' }),
+    'a termination at the Unix epoch': end({ finishedAt: '1970-01-01T00:00:00Z' }),
+    'a termination of a container that never started': end({ startedAt: null }),
+    'a termination without a container ID': end({ containerID: '' }),
+    'a termination before the session started': withMain({ state: ended('10:59:59') }),
+    'a termination in the second in which the session started': withMain({
+      state: ended('11:00:00'),
+    }),
+    'the termination of a container that started after the session': end({
+      startedAt: time('11:10:00'),
+    }),
+    'a termination later than the start of the current run (clock set back)': withMain({
       containerID: TWO,
       state: running('11:10:00'),
       lastState: ended(),
     }),
-    'an end after the start of the next run, which has ended too: the clock was set back': withMain(
-      {
-        state: ended('11:20:00', { containerID: TWO, startedAt: time('11:10:00') }),
-        lastState: ended(),
-      },
-    ),
-    'the end of a container that runs': withMain({
+    'a termination later than the start of the next terminated run (clock set back)': withMain({
+      state: ended('11:20:00', { containerID: TWO, startedAt: time('11:10:00') }),
+      lastState: ended(),
+    }),
+    'a container that is reported as both terminated and running': withMain({
       containerID: 'containerd://one',
       state: running('11:30:00'),
       lastState: ended(),
     }),
-    'the end of another container': pod({ statuses: { main: alive, sidecar: { state: ended() } } }),
-    'the end of another Pod of that name': pod({ metadata: { uid: 'another' } }),
-    'the end in another namespace': pod({ metadata: { namespace: 'another' } }),
+    'the termination of another container': pod({
+      statuses: { main: alive, sidecar: { state: ended() } },
+    }),
+    'a termination in another Pod with the same name': pod({ metadata: { uid: 'another' } }),
+    'a termination in another namespace': pod({ metadata: { namespace: 'another' } }),
   };
 
   it.each(Object.entries(nothing))('%s', (_, given) => {
     expect(proof(given)).toBeUndefined();
   });
 
-  it('the end of any container, if programs in others rely on the process', () => {
+  it('any termination, if programs in other containers rely on the session', () => {
     expect(proof(pod(), session('11:00:00.500000', ANY_CONTAINER))).toBeUndefined();
   });
 
-  it('a session that others own too, that nobody owns, that does not say when it began', () => {
+  it('a session without exactly one owning Pod, a valid acquireTime or the role label', () => {
     const lease = session('11:00:00.500000');
     const { metadata, spec } = lease;
     const of = (owners: object[]): Lease => {
@@ -152,29 +156,29 @@ describe('what proves nothing', () => {
   });
 });
 
-describe('clocks that do not agree', () => {
+describe('clock checks in the proof of death', () => {
   const lease = session('11:29:50.500000');
-  /** The kubelet's status, with the time at which the server stored it. */
-  const told = (finish: string, storedAt: string): ObservedPod =>
-    withMain({ state: ended(finish) }, { metadata: toldAt(storedAt) });
-  const heard = told('11:30:00', '11:30:00');
+  /** A Pod with a terminated container, and the time at which the API server stored that status. */
+  const reported = (finish: string, storedAt: string): ObservedPod =>
+    withMain({ state: ended(finish) }, { metadata: statusStoredAt(storedAt) });
+  const observed = reported('11:30:00', '11:30:00');
   const renewed = (renewTime: string, ...times: [created: string, renewed: string]): Lease =>
     stored({ ...lease, spec: { ...lease.spec, renewTime: time(renewTime) } }, ...times);
 
-  it('prove nothing, but an end that was heard when it was reported needs no more', () => {
-    expect(verdictAt(heard, lease)).toMatchObject({ kind: 'dead', isHeard: true });
+  it('accept a termination at once if its first report was observed and the clocks agree', () => {
+    expect(verdictAt(observed, lease)).toMatchObject({ kind: 'dead', isObserved: true });
     // The node's clock is a little ahead.
-    expect(verdictAt(told('11:30:00', '11:29:59'), lease)).toMatchObject({ isHeard: true });
-    expect(verdictAt(told('11:30:00', '11:29:58'), lease)).toBeUndefined();
+    expect(verdictAt(reported('11:30:00', '11:29:59'), lease)).toMatchObject({ isObserved: true });
+    expect(verdictAt(reported('11:30:00', '11:29:58'), lease)).toBeUndefined();
     expect(verdictAt(pod(), lease)).toBeUndefined();
   });
 
-  it('are asked for silence where the end was not heard when it was reported', () => {
+  it('also require missed renewals if the first report of the termination was not observed', () => {
     const late = renewed('11:29:58.500000', '11:29:50', '11:29:58');
     expect(verdictAt(restarted, late)).toBeUndefined();
     expect(verdictAt(restarted, late, '11:30:00')).toMatchObject({ kind: 'early', wait: 6_500 });
     expect(verdictAt(restarted, late, '11:30:05')).toMatchObject({ kind: 'early', wait: 1_500 });
-    const silent = { kind: 'dead', isHeard: false };
+    const silent = { kind: 'dead', isObserved: false };
     expect(verdictAt(restarted, late, '11:30:06')).toMatchObject(silent);
   });
 
@@ -182,46 +186,46 @@ describe('clocks that do not agree', () => {
     // The request that created it may have taken long.
     ['beginning', ['11:29:48', '11:30:01'], ['11:29:49', '11:29:58']],
     ['renewal', ['11:29:48', '11:30:01'], ['11:29:50']],
-  ])('are seen at the %s of the session', (why, doubtful, fine) => {
+  ])('detect clock skew at the %s of the session', (why, doubtful, fine) => {
     const of = (clock: string): Verdict | undefined => {
       const times: [string, string] = why === 'renewal' ? ['11:29:50', clock] : [clock, '11:29:50'];
-      return verdictAt(heard, stored(lease, ...times));
+      return verdictAt(observed, stored(lease, ...times));
     };
     for (const clock of doubtful) expect(of(clock)).toMatchObject({ kind: 'doubtful', why });
     for (const clock of fine) expect(of(clock)).toMatchObject({ kind: 'dead' });
   });
 
-  it('are seen at the end', () => {
+  it('detect clock skew at the termination of the container', () => {
     const doubtful = { kind: 'doubtful', why: 'end' };
-    expect(verdictAt(told('11:40:00', '11:30:00'), lease, '11:30:20')).toMatchObject(doubtful);
+    expect(verdictAt(reported('11:40:00', '11:30:00'), lease, '11:30:20')).toMatchObject(doubtful);
     const after = renewed('11:30:01.000000', '11:29:50', '11:30:01');
-    expect(verdictAt(heard, after)).toMatchObject(doubtful);
+    expect(verdictAt(observed, after)).toMatchObject(doubtful);
     const within = renewed('11:30:00.900000', '11:29:50', '11:30:00');
-    expect(verdictAt(heard, within)).toMatchObject({ kind: 'dead' });
+    expect(verdictAt(observed, within)).toMatchObject({ kind: 'dead' });
   });
 
-  it('need the times of the server: the second of the end, or of its report, is unclear', () => {
+  it('give no verdict if API server timestamps are missing or in the same second as the termination', () => {
     const young = session('11:29:59.900000');
-    expect(verdictAt(heard, young)).toMatchObject({ kind: 'dead' });
-    expect(verdictAt(heard, stored(young, '11:30:00', '11:29:59'), '12:00:00')).toBeUndefined();
-    expect(verdictAt(told('11:30:00', '11:29:59'), young)).toBeUndefined();
+    expect(verdictAt(observed, young)).toMatchObject({ kind: 'dead' });
+    expect(verdictAt(observed, stored(young, '11:30:00', '11:29:59'), '12:00:00')).toBeUndefined();
+    expect(verdictAt(reported('11:30:00', '11:29:59'), young)).toBeUndefined();
     const { creationTimestamp: _, ...uncreated } = lease.metadata;
-    expect(verdictAt(heard, { ...lease, metadata: uncreated })).toBeUndefined();
+    expect(verdictAt(observed, { ...lease, metadata: uncreated })).toBeUndefined();
     const { managedFields: _fields, ...undated } = lease.metadata;
-    expect(verdictAt(heard, { ...lease, metadata: undated })).toBeUndefined();
+    expect(verdictAt(observed, { ...lease, metadata: undated })).toBeUndefined();
   });
 
-  it('are asked about the end of each container that the process may have been in', () => {
+  it('apply to every container that the process may have run in', () => {
     const other = { state: running('11:40:00'), lastState: ended('11:40:00') };
     const statuses = { main: { state: ended() }, other };
-    const both = pod({ statuses, metadata: toldAt('11:40:00') });
+    const both = pod({ statuses, metadata: statusStoredAt('11:40:00') });
     expect(verdictAt(both, session('11:29:50.500000', ''))).toBeUndefined();
     const young = stored(session('11:29:59.900000', ''), '11:30:00', '11:29:59');
     expect(verdictAt(both, young, '12:00:00')).toBeUndefined();
   });
 });
 
-it('whatever is in a Pod, it is read, and a proof is never of an end before the session', () => {
+it('parses arbitrary Pod objects, and never accepts a termination from before the session as proof', () => {
   const anything = fc.anything({ withNullPrototype: false });
   const terminated = fc.record(
     {

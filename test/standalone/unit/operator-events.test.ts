@@ -15,7 +15,7 @@ import {
   settled,
 } from './operator-telling-given.ts';
 
-describe('the Events', () => {
+describe('EventWriter', () => {
   interface Body {
     readonly involvedObject?: { readonly kind: string; readonly name: string };
     readonly metadata?: { readonly name: string };
@@ -24,7 +24,7 @@ describe('the Events', () => {
   }
   const bodies = (requests: Answering): Body[] => requests.sent.map(({ body }) => body as Body);
 
-  it('are about the session, the Pod and the lock, and counted when they come again', async () => {
+  it('writes Events for the session, Pod and lock, and increments their count when they repeat', async () => {
     const requests = new Answering();
     const clock = new StandingClock();
     const events = new EventWriter(requests, clock);
@@ -57,7 +57,7 @@ describe('the Events', () => {
     );
   });
 
-  it('are written anew when the API server has dropped them', async () => {
+  it('recreates an Event that the API server has deleted', async () => {
     const requests = new Answering(({ method }) => (method === 'PATCH' ? notFound('x') : OK));
     const events = new EventWriter(requests, new StandingClock());
     for (let times = 0; times < 3; times += 1) {
@@ -74,7 +74,7 @@ describe('the Events', () => {
     expect(bodies(requests).at(-1)?.count).toBe(3);
   });
 
-  it('are new ones each time where they may not be counted', async () => {
+  it('creates a new Event if patching Events is forbidden', async () => {
     const requests = new Answering(({ method }) => (method === 'PATCH' ? FORBIDDEN : OK));
     const events = new EventWriter(requests, new StandingClock());
     for (let times = 0; times < 2; times += 1) {
@@ -86,7 +86,7 @@ describe('the Events', () => {
     expect(names[2]).not.toBe(names[0]);
   });
 
-  it('are counted by reason and result', async () => {
+  it('counts Events by reason and result', async () => {
     const counted: string[] = [];
     const answers = [OK, FORBIDDEN];
     const requests = new Answering(() => answers.shift() ?? OK);
@@ -103,7 +103,7 @@ describe('the Events', () => {
     expect(counted.filter((one) => one === 'Reclaimed dropped')).toHaveLength(5);
   });
 
-  it('are about the Lease of a leader that has ended, and its Pod', async () => {
+  it('writes Events for the Lease and the Pod of a dead leader', async () => {
     const requests = new Answering();
     const events = new EventWriter(requests, new StandingClock());
     for (const report of [released, labelled('set')]) events.report(report);
@@ -116,7 +116,7 @@ describe('the Events', () => {
     ]);
   });
 
-  it('say nothing of locks for which a dead session only waited', async () => {
+  it('writes no Event for a lock that the dead session only waited for', async () => {
     const requests = new Answering();
     new EventWriter(requests, new StandingClock()).report({ ...settled, held: false });
     await drain();
@@ -124,7 +124,7 @@ describe('the Events', () => {
   });
 });
 
-describe('a series of Events', () => {
+describe('EventSeries', () => {
   const subject = {
     apiVersion: 'v1',
     kind: 'Pod',
@@ -134,7 +134,7 @@ describe('a series of Events', () => {
   };
   const notice = (message: string): Notice => ({ type: 'Normal', reason: 'LockAcquired', message });
 
-  it('puts similar ones together after ten', () => {
+  it('combines similar Events after ten distinct messages', () => {
     const series = new EventSeries(new StandingClock());
     const told = Array.from({ length: 13 }, (_, at) => series.admit(subject, notice(String(at))));
     const names = new Set(told.map((one) => one?.event.name));
@@ -143,14 +143,14 @@ describe('a series of Events', () => {
       notice: { message: '(combined from similar events): 12' },
       event: { count: 3 },
     });
-    // What was told before is still counted by itself.
+    // A message from before the limit keeps its own Event.
     expect(series.admit(subject, notice('3'))).toMatchObject({
       notice: { message: '3' },
       event: { count: 2 },
     });
   });
 
-  it('begins anew when the server may have dropped it', () => {
+  it('starts a new Event after an hour, when the API server may have deleted the old one', () => {
     const clock = new StandingClock();
     const series = new EventSeries(clock);
     const first = series.admit(subject, notice('x'));
@@ -160,7 +160,7 @@ describe('a series of Events', () => {
     expect(second?.event.name).not.toBe(first?.event.name);
   });
 
-  it('never tells more of an object than its allowance, and one object takes none from another', () => {
+  it('never exceeds the rate limit of an object, and limits each object separately', () => {
     const tellings = fc.array(fc.tuple(fc.nat(400_000), fc.nat(3), fc.nat(40)), { maxLength: 200 });
     fc.assert(
       fc.property(tellings, (times) => {

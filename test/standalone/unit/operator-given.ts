@@ -10,13 +10,13 @@ import {
   type TermVerdict,
 } from '../../../src/operator/controllers/terms/term-controller.ts';
 
-/** What a process makes up. */
+/** The unique suffix that a process generates for its identity. */
 export const UUID = '6f1c1c6a-8d5b-4a53-9a0e-2f3f6f0b7f11';
 export const time = (clock: string): string => `2026-01-01T${clock}Z`;
 const POD = { namespace: 'billing', name: 'controller-0', uid: 'pod-uid' };
 export const OWNER = { apiVersion: 'v1', kind: 'Pod', name: POD.name, uid: POD.uid };
 
-/** The state of a container. */
+/** The state of a terminated container. */
 export const ended = (finish = '11:30:00', more: object = {}): object => ({
   terminated: {
     containerID: 'containerd://one',
@@ -36,7 +36,7 @@ interface Given {
   readonly statuses?: Readonly<Record<string, object>>;
 }
 
-/** A Pod whose container has ended if nothing else is given. */
+/** A Pod whose container has terminated, unless other statuses are given. */
 export function pod(given: Given = {}): ObservedPod {
   const statuses = given.statuses ?? { main: { state: ended() } };
   const containers = Object.keys(statuses).map((name) => ({ name }));
@@ -50,9 +50,9 @@ export function pod(given: Given = {}): ObservedPod {
   return observed;
 }
 
-/** The same Pod, in which the container runs again. */
+/** The default Pod after its container has restarted. */
 export const restarted = pod({
-  metadata: toldAt('11:30:01'),
+  metadata: statusStoredAt('11:30:01'),
   statuses: {
     main: {
       containerID: 'containerd://two',
@@ -62,8 +62,11 @@ export const restarted = pod({
   },
 });
 
-/** Metadata that say when the server stored the states of containers. Other fields were changed later. */
-export function toldAt(storedAt: string): object {
+/**
+ * Metadata whose `managedFields` show when the API server stored the container statuses. Other fields were written
+ * later.
+ */
+export function statusStoredAt(storedAt: string): object {
   const written = (field: string, clock: string): object => {
     return { time: time(clock), fieldsV1: { 'f:status': { [field]: {} } } };
   };
@@ -77,7 +80,7 @@ function renewedAt(clock: string): object {
   return { managedFields: [{ manager: 'controller', time: time(clock), fieldsV1 }] };
 }
 
-/** A session that was renewed when it began, and never again. An empty container is not named. */
+/** A session that was never renewed after its creation. Pass an empty `container` for a session that names none. */
 export function session(start: string, container = 'main'): Lease {
   const lease = newSessionLease({
     name: 'controller-0-1f9a3c21',
@@ -91,7 +94,7 @@ export function session(start: string, container = 'main'): Lease {
   return stored(lease, start.slice(0, 8), start.slice(0, 8));
 }
 
-/** By the server. */
+/** Adds the API server's timestamps for the creation and the last renewal. */
 export function stored(lease: Lease, created: string, renewed: string): Lease {
   const times = { creationTimestamp: time(created), ...renewedAt(renewed) };
   return { ...lease, metadata: { ...lease.metadata, ...times } };
@@ -104,7 +107,7 @@ export function verdictAt(given: ObservedPod, lease: Lease, seenAt?: string): Ve
 const at = (clock: string | undefined): number | undefined =>
   clock === undefined ? undefined : Date.parse(time(clock));
 
-/** What proves the end of a session, long after the end. */
+/** Returns the proof of a session's death, evaluated long after the termination. */
 export function proof(given: ObservedPod, lease = session('11:00:00.500000')): Proof | undefined {
   const verdict = verdictAt(given, lease, '12:00:00');
   return verdict?.kind === 'dead' ? verdict.proof : undefined;
@@ -114,7 +117,7 @@ interface Held {
   readonly holder?: string;
   readonly acquired?: string;
   readonly renewed?: string;
-  /** On the server's clock; at once if not given. */
+  /** When the API server stored the renewal, by its clock. Defaults to `renewed`. */
   readonly stored?: string;
   readonly annotations?: Record<string, string>;
   readonly labels?: Record<string, string>;
@@ -138,7 +141,7 @@ export function held(given: Held = {}): Lease {
   };
 }
 
-/** What the operator knows in the namespace `billing` when the watch has told it of these Pods. */
+/** The operator's view of the namespace `billing` after the watch has delivered these Pods. */
 export function known(...pods: readonly ObservedPod[]): KnownPods {
   const index = new PodStore();
   for (const one of pods) index.update(one);
@@ -154,7 +157,7 @@ export function verdictOnLeader(
   return verdictOnTerm(lease, pods, patterns, at(seenAt));
 }
 
-/** What proves the end of a leader, long after the end. */
+/** Returns the proof of a leader's death, evaluated long after the termination. */
 export function proofOfTerm(
   lease: Lease,
   pods: readonly ObservedPod[] | KnownPods = [pod()],

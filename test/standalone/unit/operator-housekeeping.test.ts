@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { unanswered } from '../../../src/kube/outcome.ts';
 import { OperatorWorld, failures, revocations, intercept, seconds } from './operator-world.ts';
 
-/** Well below a ttl: whoever is granted a lock in it was not by the ttl. */
+/** Far below the TTL, so a grant within this time cannot be caused by expiry. */
 const SOON_MS = 1_000;
 
 let world: OperatorWorld;
@@ -11,29 +11,29 @@ beforeEach(() => {
   world = new OperatorWorld();
 });
 
-describe('housekeeping', () => {
-  const A_SWEEP_MS = 331_000;
+describe('the garbage collector', () => {
+  const SWEEP_MS = 331_000;
 
-  it('deletes blank sessions later than a ttl, and no others', async () => {
+  it('deletes revoked sessions after more than a TTL, and keeps live ones', async () => {
     const { reports } = world.leader();
     const { holder, waiter, next } = await world.holderAndWaiter();
     await world.die(holder);
     await world.time.settled(next, SOON_MS);
     await world.time.advance(14_000);
     expect(world.isRevoked(holder)).toBe(true);
-    await world.time.advance(A_SWEEP_MS * 2);
+    await world.time.advance(SWEEP_MS * 2);
     expect(world.leases('session').map(({ spec }) => spec?.holderIdentity)).toEqual(['waiter']);
     expect(waiter.leasehold.lock('invoices')).toBeDefined();
     expect(failures(reports)).toEqual([]);
   });
 
-  it('revokes a session that is of no Pod and has been silent for long', async () => {
+  it('revokes a session without a Pod that has not renewed for a long time', async () => {
     const { reports } = world.leader();
     await world.podWith('kept', 'host');
     const gone = world.process('laptop', '');
     await world.time.settled(gone.leasehold.lock('left').acquire());
     world.crash(gone);
-    await world.time.advance(3 * A_SWEEP_MS);
+    await world.time.advance(3 * SWEEP_MS);
     expect(revocations(reports).map(({ by }) => by)).toEqual(['silent']);
     expect(world.leases('lock').map(({ metadata }) => metadata.name)).toEqual(['kept']);
     expect(world.leases('session')).toHaveLength(1);
@@ -51,80 +51,88 @@ describe('housekeeping', () => {
   it.each([
     ['revokes', 'runs again', { running: { startedAt: '2026-01-01T00:16:42Z' } }, {}],
     ['revokes', 'waits to run again', { waiting }, { terminated: end }],
-    ['revokes', 'ended in the second in which it began', { terminated: end }, {}],
-    ['leaves', 'still runs', { running: { startedAt: '2026-01-01T00:16:39Z' } }, {}],
-    ['leaves', 'was lost', { waiting }, { terminated: { reason: 'ContainerStatusUnknown' } }],
-  ])('%s a silent session whose container %s', async (does, _, state, lastState) => {
-    const { reports } = world.leader();
-    const job = await world.podWith('left', 'job');
-    world.crash(job);
-    await world.status(job, {
-      containerStatuses: [{ ...world.containerStatus(state), lastState }],
-    });
-    await world.time.advance(3 * A_SWEEP_MS);
-    expect(revocations(reports)).toHaveLength(does === 'revokes' ? 1 : 0);
-  });
+    ['revokes', 'terminated in the second in which it started', { terminated: end }, {}],
+    ['keeps', 'still runs', { running: { startedAt: '2026-01-01T00:16:39Z' } }, {}],
+    [
+      'keeps',
+      'has an unknown status',
+      { waiting },
+      { terminated: { reason: 'ContainerStatusUnknown' } },
+    ],
+  ])(
+    '%s a session that stopped renewing and whose container %s',
+    async (does, _, state, lastState) => {
+      const { reports } = world.leader();
+      const job = await world.podWith('left', 'job');
+      world.crash(job);
+      await world.status(job, {
+        containerStatuses: [{ ...world.containerStatus(state), lastState }],
+      });
+      await world.time.advance(3 * SWEEP_MS);
+      expect(revocations(reports)).toHaveLength(does === 'revokes' ? 1 : 0);
+    },
+  );
 
-  it('revokes a silent session of which the clocks say nothing, when its container has ended', async () => {
+  it('revokes a silent session of a terminated container even if clock skew prevents a proof', async () => {
     const { reports } = world.leader();
     const job = await world.podWith('left', 'job');
     await world.time.advance(5_000);
     world.crash(job);
-    // The clock of the node is far ahead at the end.
+    // The node's clock is an hour ahead when the container terminates.
     await world.reportEnd(job, { finishedAt: seconds(job.host.wall() + 3_600_000) });
     await world.time.advance(SOON_MS);
     expect(reports.map(({ type }) => type)).toEqual(['doubtful']);
-    await world.time.advance(3 * A_SWEEP_MS);
+    await world.time.advance(3 * SWEEP_MS);
     expect(revocations(reports)).toHaveLength(1);
     expect(world.leases('lock')).toEqual([]);
   });
 
   it.each([
-    ['made shorter by hand', 1],
-    ['taken away by hand', null],
+    ['shortened by hand', 1],
+    ['removed by hand', null],
   ])(
-    'goes by the longest ttl that it knows of a session, not by one that was %s',
+    'uses the longest known TTL of a session if the TTL in its Lease was %s',
     async (_, seconds) => {
       const { reports } = world.leader();
       const slow = world.process('slow', '', undefined, 3_600);
       await world.time.settled(slow.leasehold.lock('kept').acquire());
       const name = world.lease('kept')?.spec?.holderIdentity ?? '';
-      await world.time.advance(A_SWEEP_MS);
+      await world.time.advance(SWEEP_MS);
       await world.patchLease(name, { spec: { leaseDurationSeconds: seconds } });
-      // It renews every 20 minutes.
+      // The session renews every 20 minutes.
       slow.host.cut = true;
-      await world.time.advance(3 * A_SWEEP_MS);
+      await world.time.advance(3 * SWEEP_MS);
       expect(revocations(reports)).toEqual([]);
       expect(world.lease('kept')?.spec?.holderIdentity).toBe(name);
     },
   );
 
-  it('revokes nobody who renews, whatever the clock of an API server says', async () => {
+  it("never revokes a renewing session, even if the API server's clock is wrong", async () => {
     const { reports, requests } = world.leader();
     intercept(requests, async (_, send) => ({ ...(await send()), serverTime: Infinity }));
-    // It renews every 20 minutes.
+    // The session renews every 20 minutes.
     const slow = world.process('slow', '', undefined, 3_600);
     await world.time.settled(slow.leasehold.lock('kept').acquire());
-    await world.time.advance(15 * A_SWEEP_MS);
+    await world.time.advance(15 * SWEEP_MS);
     expect(revocations(reports)).toEqual([]);
   });
 
-  it('leaves alone what a session holds that has only lost its label', async () => {
+  it('keeps the locks of a session that has only lost its label', async () => {
     world.leader();
     await world.holderAndWaiter();
     const { name } = world.sessionOf('holder');
     await world.patchLease(name, { metadata: { labels: { 'leasehold.dev/role': null } } });
-    await world.time.advance(3 * A_SWEEP_MS);
+    await world.time.advance(3 * SWEEP_MS);
     expect(world.lease('invoices')?.spec?.holderIdentity).toBe(name);
   });
 
-  it('counts a session for missing from a read that has not found it, and from no list', async () => {
+  it('treats a session as missing only after a GET returns 404, not when a LIST omits it', async () => {
     const { requests } = world.leader();
     const holder = await world.podWith('left');
     const name = world.lease('left')?.spec?.holderIdentity ?? '';
-    // Hidden from one sweep after the other, while its process renews it.
+    // Without its label the session is in no sweep's LIST, although its process renews it.
     await world.patchLease(name, { metadata: { labels: { 'leasehold.dev/role': null } } });
-    await world.time.advance(3 * A_SWEEP_MS);
+    await world.time.advance(3 * SWEEP_MS);
     world.crash(holder);
     await world.deleteLease(name);
     let missed = 0;
@@ -133,16 +141,16 @@ describe('housekeeping', () => {
       if (request.path.endsWith(`/${name}`)) missed += 1;
       return outcome;
     });
-    // Its last renewal may be of this moment.
-    await world.time.runUntil(() => missed > 0, A_SWEEP_MS, 'the first read that misses it');
+    // The session may have been renewed just before its deletion, so its lock must be kept for now.
+    await world.time.runUntil(() => missed > 0, SWEEP_MS, 'the first read that misses it');
     await world.time.advance(SOON_MS);
     expect(world.lease('left')).toBeDefined();
-    await world.time.advance(A_SWEEP_MS);
+    await world.time.advance(SWEEP_MS);
     expect(missed).toBe(2);
     expect(world.lease('left')).toBeUndefined();
   });
 
-  it('reports Leases of others that nobody renews, once, and leaves them alone', async () => {
+  it('reports an abandoned Lease of another program once, and does not change it', async () => {
     const { reports, requests } = world.leader();
     const elector = await world.pod('elector');
     await world.time.settled(elector.leasehold.election('controller').acquire());

@@ -16,7 +16,7 @@ const ENABLED = { metadata: { labels: { 'leasehold.dev/leader-label': 'enabled' 
 const LEADER = 'leasehold.dev/leader';
 
 let world: OperatorWorld;
-/** The Pods that each Service leads to, by uid; the embedded API server keeps no EndpointSlices. */
+/** The endpoints of each Service. They are faked because the embedded API server has no EndpointSlices. */
 let endpoints: Map<string, { uid: string; ready: boolean; serving?: boolean }[]>;
 
 beforeEach(() => {
@@ -46,7 +46,7 @@ function leading(): TestOperator {
   return one;
 }
 
-/** A Pod that leads the election `web`, and one that stands. */
+/** Creates a Pod that leads the election `web`, and a standby candidate. */
 async function leaderAndStandby() {
   const [leader, standby] = [await world.pod('web-0'), await world.pod('web-1')];
   await world.time.settled(leader.leasehold.election('web').acquire());
@@ -59,7 +59,7 @@ async function leaderAndStandby() {
   return { leader, standby };
 }
 
-/** The leader has resigned, while the Service of leaders leads to it. */
+/** Makes the leader resign while the leader Service still routes to it. */
 async function resigned(conditions: { ready: boolean; serving?: boolean } = { ready: true }) {
   const pods = await leaderAndStandby();
   await world.createService('leader', { app: 'web', [LEADER]: 'web' });
@@ -68,7 +68,7 @@ async function resigned(conditions: { ready: boolean; serving?: boolean } = { re
   return pods;
 }
 
-/** The labels of Pods that lead, after so many milliseconds. */
+/** Advances time by `duration` milliseconds and returns the leader labels. */
 async function labelsAfter(duration: number): Promise<Record<string, string>> {
   await world.time.advance(duration);
   return world.leaderLabels();
@@ -79,12 +79,12 @@ const changes = (reports: readonly Report[]): string[] =>
     .filter((report) => report.type === 'leader-label')
     .map(({ change, pod, election }) => `${change} ${election} ${pod}`);
 
-describe('the label of a leader', () => {
-  it('is on its Pod, with a deletion cost, and goes with the lead from one to the next', async () => {
+describe('the leader label', () => {
+  it("is set on the leader's Pod with a deletion cost, and moves to the next leader", async () => {
     const { reports } = leading();
     const { leader, standby } = await leaderAndStandby();
     expect(world.leaderLabels()).toEqual({ 'web-0': 'web' });
-    // Its Pod is replaced last.
+    // The deletion cost makes a rolling update replace the leader's Pod last.
     expect(world.deletionCosts()).toEqual({ 'web-0': '1000' });
     await leader.leasehold.election('web').resign();
     expect(await labelsAfter(SOON_MS)).toEqual({ 'web-1': 'web' });
@@ -98,7 +98,7 @@ describe('the label of a leader', () => {
     expect(world.deletionCosts()).toEqual({});
   });
 
-  it('leaves alone the deletion cost that somebody else has given a Pod', async () => {
+  it('does not change a deletion cost that another client has set', async () => {
     leading();
     const leader = await world.pod('web-0');
     await world.editPod('web-0', { annotations: { [DELETION_COST]: '1000' } });
@@ -109,7 +109,7 @@ describe('the label of a leader', () => {
     expect(world.deletionCosts()).toEqual({ 'web-0': '1000' });
   });
 
-  it('needs nothing but an option of the library, in a Lease that others made, too', async () => {
+  it('is enabled by the leaderLabel option alone, also on an existing Lease', async () => {
     leading();
     const [first, second] = [await world.pod('web-0'), await world.pod('web-1')];
     const options = { leaderLabel: true };
@@ -121,7 +121,7 @@ describe('the label of a leader', () => {
     expect(await labelsAfter(SOON_MS)).toEqual({ 'web-1': 'web' });
   });
 
-  it('stays with the leader that was until the new one can be reached', async () => {
+  it('stays on the former leader until the new leader is a ready endpoint', async () => {
     const { reports } = leading();
     await world.createService('all', { app: 'web' });
     const { leader, standby } = await resigned();
@@ -139,7 +139,7 @@ describe('the label of a leader', () => {
     expect(failures(reports)).toEqual([]);
   });
 
-  it('stays with one that is being deleted, as long as it is all that serves', async () => {
+  it('stays on a terminating former leader while it is the only serving endpoint', async () => {
     leading();
     const leaving = { ready: false, serving: true };
     const { leader, standby } = await resigned(leaving);
@@ -151,20 +151,20 @@ describe('the label of a leader', () => {
     expect(await labelsAfter(2_000)).toEqual({ 'web-1': 'web' });
   });
 
-  it('goes after half a minute from a leader that was, if the new one is not ready', async () => {
+  it('is removed from the former leader after 30 s, even if the new leader is not ready', async () => {
     leading();
     await resigned();
     expect(await labelsAfter(29_000)).toEqual({ 'web-0': 'web', 'web-1': 'web' });
     expect(await labelsAfter(4_000)).toEqual({ 'web-1': 'web' });
   });
 
-  it('goes at once from a leader that no Service leads to', async () => {
+  it('is removed at once from a former leader that no Service routes to', async () => {
     leading();
     await resigned({ ready: false });
     expect(await labelsAfter(SOON_MS)).toEqual({ 'web-1': 'web' });
   });
 
-  it('goes from a leader that renews no more, and comes back with it', async () => {
+  it('is removed when the leader stops renewing, and restored when it renews again', async () => {
     const { reports } = leading();
     const leader = await world.pod('web-0');
     await world.createLease(ledLease('web', 'web-0_1f9a3c21', ENABLED.metadata.labels));
@@ -177,7 +177,7 @@ describe('the label of a leader', () => {
     expect(failures(reports)).toEqual([]);
   });
 
-  it('stays while the operator does not hear of renewals', async () => {
+  it('is kept while the operator is partitioned from the API server', async () => {
     const { host, requests } = leading();
     await leaderAndStandby();
     host.cut = true;
@@ -187,14 +187,14 @@ describe('the label of a leader', () => {
     expect(await labelsAfter(60_000)).toEqual({ 'web-0': 'web' });
   });
 
-  it('goes when the Lease is deleted, or opted out', async () => {
+  it('is removed when the election opts out', async () => {
     leading();
     await leaderAndStandby();
     await world.patchLease('web', { metadata: { labels: { 'leasehold.dev/leader-label': null } } });
     expect(await labelsAfter(SOON_MS)).toEqual({});
   });
 
-  it('is taken from whoever else has it, and put back where it is missing', async () => {
+  it("is removed from other Pods and restored on the leader's Pod after manual edits", async () => {
     const { reports } = leading();
     const { leader, standby } = await leaderAndStandby();
     await world.editPod(standby.name, { labels: { [LEADER]: 'web' } });
@@ -205,7 +205,7 @@ describe('the label of a leader', () => {
     expect(failures(reports)).toEqual([]);
   });
 
-  it('is written although the Pod changes meanwhile, and answers are lost', async () => {
+  it('is written despite a conflict and a lost response', async () => {
     const { reports, lead, requests } = operator();
     let patches = 0;
     intercept(requests, async (request, send) => {
@@ -222,7 +222,7 @@ describe('the label of a leader', () => {
     expect(failures(reports)).toHaveLength(1);
   });
 
-  it('is not written again and again while the operator does not hear of Pods', async () => {
+  it('is retried with backoff while the Pod watch is down', async () => {
     const { requests } = leading();
     const { leader } = await leaderAndStandby();
     const open = requests.openWatch.bind(requests);
@@ -245,7 +245,7 @@ describe('the label of a leader', () => {
     expect(await labelsAfter(SOON_MS)).toEqual({ 'web-1': 'web' });
   });
 
-  it('is left alone where an election is not opted in, and without --leader-label', async () => {
+  it('is not changed without --leader-label, or for an election that is not opted in', async () => {
     const without = world.leader();
     await leaderAndStandby();
     expect(world.leaderLabels()).toEqual({});
@@ -258,8 +258,8 @@ describe('the label of a leader', () => {
   });
 });
 
-describe('another operator', () => {
-  it('goes on in the middle', async () => {
+describe('a second operator replica', () => {
+  it('completes a label handover that the first replica started', async () => {
     const first = leading();
     const { standby } = await resigned();
     await world.time.advance(2_000);
@@ -272,7 +272,7 @@ describe('another operator', () => {
     expect(changes(second.reports)).toEqual(['removed web web-0']);
   });
 
-  it('takes away what is left of an election that went while nobody led', async () => {
+  it('removes the label of an election that opted out while no replica was leading', async () => {
     const first = leading();
     await leaderAndStandby();
     first.stop();
@@ -281,7 +281,7 @@ describe('another operator', () => {
     expect(await labelsAfter(SOON_MS)).toEqual({});
   });
 
-  it('does no harm at the same time', async () => {
+  it('keeps the labels correct while both replicas are active', async () => {
     const operators = [leading(), leading()];
     const { leader, standby } = await leaderAndStandby();
     for (const [from, to] of [

@@ -17,7 +17,7 @@ function pod(name: string, label?: string, isOurs = true): ObservedPod {
   return podOf({ metadata: { name, uid: name, labels, managedFields: [{ manager, fieldsV1 }] } });
 }
 
-/** What there is after all of the plan was written. */
+/** Returns the labels that result from applying the whole plan. */
 function written(
   elections: readonly LabeledElection[],
   pods: readonly ObservedPod[],
@@ -30,8 +30,8 @@ function written(
   return labels;
 }
 
-describe('which Pods are labelled', () => {
-  it('are labelled for one election each: that which they have, or the first', () => {
+describe('planLabels', () => {
+  it('labels a Pod for one election only: that of its current label, or else the first by name', () => {
     const [none, second] = [pod('a'), pod('a', 'y')];
     const led = (leader: ObservedPod): LabeledElection[] => [
       { value: 'y', leader },
@@ -41,11 +41,11 @@ describe('which Pods are labelled', () => {
     expect(planLabels(led(second), [second])).toEqual({ set: [], remove: [] });
     const before = pod('b', 'x');
     const { remove } = planLabels(led(second), [second, before]);
-    // Nobody will be labelled in its place.
+    // No other Pod gets the label `x`, so there is no successor.
     expect(remove).toEqual([{ pod: before, value: 'x', successor: undefined }]);
   });
 
-  it('are, whatever was there, those of leaders and no others', () => {
+  it("labels the leaders' Pods and no others, from any initial labels", () => {
     const names = ['a', 'b', 'c'];
     const values = ['x', 'y'];
     const world = fc.record({
@@ -68,7 +68,7 @@ describe('which Pods are labelled', () => {
         const after = written(elections, pods);
         for (const [name, value] of after) {
           const election = elections.find((one) => one.value === value);
-          // Only what somebody else has put there for something else is left.
+          // The label of an unknown election remains only if another client wrote it.
           if (election) expect(election.leader?.name).toBe(name);
           else expect(pods.find((one) => one.name === name)?.leads?.isOurs).toBe(false);
         }
@@ -88,17 +88,17 @@ describe('which Pods are labelled', () => {
   });
 });
 
-describe('the Pod of a leader', () => {
+describe('podOfLeader', () => {
   const twin = (uid: string): ObservedPod => ({ ...pod('x'), name: uid, uid, hostname: 'web' });
 
-  it('is the one that its identity names, or of several the one that the Lease names', () => {
+  it('finds the Pod by the identity, and uses the principal if several Pods match', () => {
     const patterns = holderPatterns();
     const find = (identity: string, principal?: string): string | undefined =>
       podOfLeader(identity, principal, known(twin('a'), twin('b'), pod('c')), patterns)?.uid;
     expect(find('c_1f9a3c21')).toBe('c');
     expect(find('web_1f9a3c21')).toBeUndefined();
     expect(find('web_1f9a3c21', 'pod:b')).toBe('b');
-    // A note that a leader before has left.
+    // A stale principal from a previous leader is ignored.
     expect(find('c_1f9a3c21', 'pod:b')).toBe('c');
     expect(find('node-1')).toBeUndefined();
     expect(find('somebody-else')).toBeUndefined();
@@ -106,8 +106,8 @@ describe('the Pod of a leader', () => {
   });
 });
 
-describe('the value of the label', () => {
-  it('is the name of the Lease, or the beginning and a hash of one that is too long', () => {
+describe('the value of the leader label', () => {
+  it('is the Lease name, or a prefix and a hash if the name is too long', () => {
     expect(leaderLabelValue('web')).toBe('web');
     expect(leaderLabelValue('a'.repeat(63))).toBe('a'.repeat(63));
     const long = leaderLabelValue(`${'a'.repeat(45)}.${'b'.repeat(40)}`);

@@ -32,12 +32,12 @@ beforeEach(async () => {
   requests = new DirectRequests(world.handler, clock, token);
   const apiOf = (namespace: string): ReturnType<typeof leaseApi> =>
     leaseApi(requests, namespace, 5_000);
-  const index = new LockStore();
+  const lockStore = new LockStore();
   reports = [];
   settler = new Settler({
     apiOf,
     clock,
-    lockStore: index,
+    lockStore,
     report: (report) => reports.push(report),
   });
   missing = new MissingSessions({ apiOf, clock, settler });
@@ -51,13 +51,13 @@ beforeEach(async () => {
   const indexed = lease && cachedLock(lease);
   if (!indexed) throw new Error('no lock');
   lock = indexed;
-  index.update(lock);
+  lockStore.update(lock);
 });
 
 const entries = (): string[] =>
   Object.keys(world.lease('invoices')?.metadata.annotations ?? {}).sort();
 
-/** Does this while the next write is under way. */
+/** Calls `act` just before the next PUT is sent. */
 function duringNextWrite(act: () => void): void {
   let isDone = false;
   intercept(requests, (request, send) => {
@@ -78,7 +78,7 @@ it.each([
     },
   ],
   ['is found missing', () => settler.drop(lock, ['b-1'])],
-])('settles once more for whoever %s while it grants him the lock', async (_, settleAgain) => {
+])('settles again if a waiter %s while the lock is being granted to it', async (_, settleAgain) => {
   let second: Promise<boolean> | undefined;
   duringNextWrite(() => {
     second = settleAgain();
@@ -89,7 +89,7 @@ it.each([
   expect(entries()).toEqual(['holder.leasehold.dev/c-1']);
 });
 
-it('drops what is missing in one lock from no other one, where somebody may have its id', async () => {
+it('removes a missing entry only from its own lock, even if another lock has an entry with the same ID', async () => {
   const { annotations = {} } = world.lease('invoices')?.metadata ?? {};
   await world.createLease({ metadata: { name: 'forged', annotations } });
   settler.markDead(session('c'), undefined);
@@ -98,7 +98,7 @@ it('drops what is missing in one lock from no other one, where somebody may have
   expect(entries()).toEqual(['holder.leasehold.dev/a-1', 'queue.leasehold.dev/b-1']);
 });
 
-it('drops what reads have missed for its ttl and lock-delay, and tries again what it could not write', async () => {
+it('removes an entry whose session has been missing for its TTL plus lock-delay, and retries a failed write', async () => {
   const send = requests.request.bind(requests);
   const held = { ...lock, holders: lock.holders.map((one) => ({ ...one, lockDelay: 10 })) };
   const sweep = async (...answered: string[]): Promise<string[]> => {
@@ -116,13 +116,13 @@ it('drops what reads have missed for its ttl and lock-delay, and tries again wha
   expect(await sweep(...all)).toEqual(['holder.leasehold.dev/b-1', 'queue.leasehold.dev/c-1']);
 });
 
-it('leaves a session its locks until it is revoked, but not its places in queues', async () => {
+it('removes a dying session from queues, but keeps its locks until it is revoked', async () => {
   for (const name of ['a', 'b']) settler.markDying(session(name), undefined);
   await world.time.settled(settler.settleLocksOf(session('a')));
   expect(entries()).toEqual(['holder.leasehold.dev/a-1', 'queue.leasehold.dev/c-1']);
 });
 
-it('leaves a session what it has that lives again, as after a restore of etcd', async () => {
+it('forgets a death after an hour, so a session revived by an etcd restore keeps its locks', async () => {
   const create = (name: string, holderIdentity: string): Promise<unknown> =>
     world.createLease({
       metadata: { name, labels: { 'leasehold.dev/role': 'session' } },
@@ -148,7 +148,7 @@ it('leaves a session what it has that lives again, as after a restore of etcd', 
   });
   await world.time.settled(settler.settle(lock));
   expect(entries()).toContain('holder.leasehold.dev/lives-1');
-  // A sweep finds the blank one again.
+  // Simulate a sweep that finds the revoked session again.
   settler.markDead({ namespace: 'default', name: 'blank', uid: uidOf('blank') }, undefined);
   await world.time.settled(settler.settle(lock));
   expect(entries()).toEqual([
@@ -161,7 +161,7 @@ it('leaves a session what it has that lives again, as after a restore of etcd', 
   );
 });
 
-it('leaves a holder with a lock-delay in until that is over', async () => {
+it('keeps a dead holder in the lock until its lock-delay has passed', async () => {
   await world.patchLease('invoices', {
     metadata: { annotations: { 'holder.leasehold.dev/a-1': entry('a', { delay: 30 }) } },
   });
@@ -175,7 +175,7 @@ it('leaves a holder with a lock-delay in until that is over', async () => {
   expect(entries()).toEqual(['holder.leasehold.dev/b-1', 'queue.leasehold.dev/c-1']);
 });
 
-it('leaves alone what a newer version wrote, and does not tell of it', async () => {
+it('neither removes nor reports an entry of a newer format version', async () => {
   const newer = entry('a', { v: 2 });
   await world.patchLease('invoices', {
     metadata: { annotations: { 'holder.leasehold.dev/a-1': newer } },

@@ -5,10 +5,10 @@ import { readPage } from '../../../harness/docs/tables.ts';
 import { refused } from '../sim/world/answers.ts';
 import { OperatorWorld, type TestOperator, intercept } from './operator-world.ts';
 
-const A_LOOK_MS = 16_000;
-/** 20 ttl of 15 s. */
+const STUCK_CHECK_MS = 16_000;
+/** 20 TTLs of 15 s. */
 const STUCK_MS = 300_000;
-const A_SWEEP_MS = 331_000;
+const SWEEP_MS = 331_000;
 
 let world: OperatorWorld;
 let leader: TestOperator;
@@ -18,7 +18,7 @@ beforeEach(() => {
   leader = world.leader();
 });
 
-describe('the metrics of what is there', () => {
+describe("the metrics of the operator's state", () => {
   const readMetrics = async ({ host, operator } = leader): Promise<(series: string) => number> => {
     const metrics = new Metrics(host);
     metrics.observe(operator);
@@ -29,15 +29,15 @@ describe('the metrics of what is there', () => {
     };
   };
 
-  it('count queues that do not move, by what they stand behind', async () => {
-    await world.holderAndWaiter(STUCK_MS + A_LOOK_MS);
+  it('count stuck queues by the state of the lock', async () => {
+    await world.holderAndWaiter(STUCK_MS + STUCK_CHECK_MS);
     const value = await readMetrics();
     expect(
       value('leasehold_stuck_waiters{namespace="default",lock_namespace="default",lock="held"}'),
     ).toBe(1);
   });
 
-  it('tell the longest trouble of a job, until its Lease changes', async () => {
+  it("report the longest-lasting job problem until the job's Lease changes", async () => {
     const minutesAgo = (minutes: number): string =>
       new Date(leader.host.wall() - minutes * 60_000).toISOString();
     const job = (name: string, last: string): object => {
@@ -59,7 +59,7 @@ describe('the metrics of what is there', () => {
     expect(await late()).toBe(50);
     await world.deleteLease('b');
     expect(await late()).toBe(30);
-    // A Lease that is no job any more, and one that nobody can read.
+    // Make the Lease `c` unparsable, and turn `a` into a Lease that is not a job.
     await world.patchLease('c', job('c', 'garbled'));
     await world.patchLease('a', {
       metadata: { annotations: { 'schedule.leasehold.dev/plan': null } },
@@ -70,7 +70,7 @@ describe('the metrics of what is there', () => {
     expect(leader.operator.cache.locks.size).toBe(0);
   });
 
-  it('begin at 0 for the waits of a namespace, before the first one ends', async () => {
+  it("initialize a namespace's wait histogram to 0 before the first wait ends", async () => {
     const metrics = new Metrics(leader.host);
     metrics.observe(leader.operator);
     const { holder, next } = await world.holderAndWaiter();
@@ -82,23 +82,23 @@ describe('the metrics of what is there', () => {
     expect(await metrics.registry.metrics()).toContain(`${count} 1\n`);
   });
 
-  it('tell the age of the oldest session, as of the last sweep, and when that was', async () => {
+  it('report the age of the oldest session in the last sweep, and the time of that sweep', async () => {
     const [silent, live] = [await world.pod('silent'), await world.pod('live')];
     for (const { leasehold, name } of [silent, live]) {
       await world.time.settled(leasehold.lock(name).acquire());
     }
     world.crash(silent);
-    await world.time.advance(A_SWEEP_MS);
+    await world.time.advance(SWEEP_MS);
     const value = await readMetrics();
     expect(value('leasehold_sessions{state="live"}')).toBe(1);
     expect(value('leasehold_sessions{state="silent"}')).toBe(1);
     expect(value('leasehold_oldest_session_age_seconds')).toBeGreaterThan(200);
     const sweptAgo = leader.host.wall() / 1_000 - value('leasehold_sweep_timestamp_seconds');
     expect(sweptAgo).toBeGreaterThanOrEqual(0);
-    expect(sweptAgo).toBeLessThan(A_SWEEP_MS / 1_000);
+    expect(sweptAgo).toBeLessThan(SWEEP_MS / 1_000);
   });
 
-  it('tell when the watches were heard, and their interruptions', async () => {
+  it('report when each watch last received data, and count interruptions', async () => {
     const resources = ['pods', 'leases'];
     const at = (value: (series: string) => number): number[] =>
       resources.map((resource) => {
@@ -113,11 +113,11 @@ describe('the metrics of what is there', () => {
       expect(then(`leasehold_watch_lists_total{resource="${resource}"}`)).toBe(1);
       expect(then(`leasehold_watch_interruptions_total{resource="${resource}"}`)).toBe(1);
     }
-    // Nothing has happened since, but that the server has ended them in their time.
+    // No object has changed, but the API server's regular watch timeouts count as received data.
     expect(Math.min(...at(then))).toBeGreaterThan(Math.max(...at(first)));
   });
 
-  it('tell of no interruption where nothing happens', async () => {
+  it('count no watch interruptions in an idle cluster', async () => {
     const { host, reports } = leader;
     const before = reports.length;
     await world.time.advance(3_600_000);
@@ -131,7 +131,7 @@ describe('the metrics of what is there', () => {
     expect(reports).toHaveLength(before);
   });
 
-  it('tell when the others were heard after one of several namespaces was deleted', async () => {
+  it('report the healthy watches after one of several namespaces was deleted', async () => {
     const some = world.operator({ namespaces: ['default', 'gone'] });
     await world.time.advance(10);
     const { requests, host, reports } = some;
@@ -147,12 +147,12 @@ describe('the metrics of what is there', () => {
       const heardAt = value(`leasehold_watch_heard_timestamp_seconds{resource="${resource}"}`);
       expect(host.wall() / 1_000 - heardAt).toBeLessThan(130);
     }
-    // An alert fires at 360 in an hour: half of that is still far from it.
+    // An alert fires at 360 failures per hour. Stay below half of that.
     expect(reports.length).toBeLessThan(180);
   });
 });
 
-it('the docs have every metric of the operator and of lock servers with its labels, and no other', () => {
+it('docs/metrics.md lists exactly the metrics and labels of the operator and of lock servers', () => {
   const metrics = new Metrics(leader.host);
   metrics.observe(leader.operator);
   const described = [metrics, new ServerMetrics('orders')].flatMap(({ registry }) =>

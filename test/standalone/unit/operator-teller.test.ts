@@ -8,10 +8,10 @@ import { reclaim } from '../../../src/supervisor/reclaim.ts';
 import { must } from '../virtual/world/helpers.ts';
 import { OperatorWorld, type TestOperator, intercept } from './operator-world.ts';
 
-/** A Pod's whole ttl and the looks that follow. */
-const A_TTL_MS = 20_000;
-const A_LOOK_MS = 16_000;
-/** 20 ttl of 15 s. */
+/** Long enough for a waiter to see a full TTL pass and to revoke the holder. */
+const EXPIRY_MS = 20_000;
+const STUCK_CHECK_MS = 16_000;
+/** 20 TTLs of 15 s. */
 const STUCK_MS = 300_000;
 
 let world: OperatorWorld;
@@ -22,12 +22,12 @@ beforeEach(() => {
   leader = world.leader();
 });
 
-function told<Type extends Report['type']>(type: Type): Extract<Report, { type: Type }>[] {
+function reportsOf<Type extends Report['type']>(type: Type): Extract<Report, { type: Type }>[] {
   const isOf = (report: Report): report is Extract<Report, { type: Type }> => report.type === type;
   return leader.reports.filter(isOf);
 }
 
-/** As `kubectl get events` has them. */
+/** The Events that result from the reports, in the style of `kubectl get events`. */
 function events(): string[] {
   return leader.reports.flatMap(noticesOf).map(({ subject, notice }) => {
     return `${notice.type} ${notice.reason} ${subject.kind} ${subject.name}`;
@@ -39,17 +39,17 @@ function holderKey(): string {
   return Object.keys(annotations).find((key) => key.startsWith(HOLDER_PREFIX)) ?? '';
 }
 
-describe('the end of a wait', () => {
-  it('is told when it was long, on the lock and the Pod', async () => {
+describe('a grant', () => {
+  it('gets Events on the lock and the Pod after a long wait', async () => {
     const { waiter, held, next } = await world.holderAndWaiter(2_000);
     await held.release();
     await world.time.settled(next);
     await world.time.advance(10);
-    expect(told('acquired')).toMatchObject([{ lock: 'invoices', pod: { uid: waiter.uid } }]);
+    expect(reportsOf('acquired')).toMatchObject([{ lock: 'invoices', pod: { uid: waiter.uid } }]);
     expect(events()).toEqual(['Normal Acquired Lease invoices', 'Normal LockAcquired Pod waiter']);
   });
 
-  it('is nothing to tell when it was short', async () => {
+  it('is not reported after a short wait', async () => {
     const holder = await world.pod('holder');
     const waiter = await world.pod('waiter');
     for (let turn = 0; turn < 20; turn += 1) {
@@ -64,12 +64,12 @@ describe('the end of a wait', () => {
 });
 
 describe('the end of a hold', () => {
-  it('by its ttl is told, on the lock and the Pod', async () => {
+  it('gets Events on the lock and the Pod if the session expired', async () => {
     const { holder, next } = await world.holderAndWaiter(12_000);
     world.crash(holder);
-    await world.time.settled(next, A_TTL_MS);
+    await world.time.settled(next, EXPIRY_MS);
     await world.time.advance(10);
-    expect(told('lost')).toMatchObject([
+    expect(reportsOf('lost')).toMatchObject([
       { how: 'expired', lock: 'invoices', pod: { name: 'holder', uid: holder.uid } },
     ]);
     expect(events()).toEqual([
@@ -80,54 +80,57 @@ describe('the end of a hold', () => {
     ]);
   });
 
-  it('by proof of the operator is told with that proof only', async () => {
+  it('is reported only as settled, not as lost, if the operator proved the death', async () => {
     const { holder, next } = await world.holderAndWaiter(12_000);
     await world.die(holder);
     await world.time.settled(next, 1_000);
-    await world.time.advance(A_LOOK_MS);
-    expect(told('settled')).toHaveLength(1);
-    expect(told('lost')).toEqual([]);
+    await world.time.advance(STUCK_CHECK_MS);
+    expect(reportsOf('settled')).toHaveLength(1);
+    expect(reportsOf('lost')).toEqual([]);
   });
 
   it.each([
-    ['at once', true],
-    ['by whoever waits, after it had revoked the session', false],
-  ])('by its supervisor, %s, is told as a reclaim', async (_, isSettled) => {
-    const { holder, next } = await world.holderAndWaiter(12_000);
-    world.crash(holder);
-    const { name, uid } = world.sessionOf('holder');
-    const supervisor = world.process('supervisor', '');
-    // Another one, whose request may be on the way, lets the session stay.
-    const attempts = [{ lock: isSettled ? 'invoices' : 'other', id: `${name.slice(-8)}-1` }];
-    const api = leaseApi(supervisor.requests, 'default', 5_000);
-    const workshop = { api, clock: supervisor.host };
-    const dead = { name, uid, ttl: 15, attempts };
-    await world.time.settled(reclaim(workshop, dead, new AbortController().signal));
-    await world.time.settled(next, A_TTL_MS);
-    await world.time.advance(1_000);
-    expect(told('lost')).toMatchObject([{ how: 'ended', pod: { uid: holder.uid } }]);
-    expect(events()).toContain('Normal Reclaimed Lease invoices');
-    expect(events()).toContain('Warning LockLost Pod holder');
-  });
+    ['by the supervisor', true],
+    ['by a waiter', false],
+  ])(
+    'is reported as a reclaim if the supervisor reports the death and the lock is settled %s',
+    async (_, isSettled) => {
+      const { holder, next } = await world.holderAndWaiter(12_000);
+      world.crash(holder);
+      const { name, uid } = world.sessionOf('holder');
+      const supervisor = world.process('supervisor', '');
+      // An attempt for another lock may still be in flight, so the supervisor keeps the revoked session.
+      const attempts = [{ lock: isSettled ? 'invoices' : 'other', id: `${name.slice(-8)}-1` }];
+      const api = leaseApi(supervisor.requests, 'default', 5_000);
+      const workshop = { api, clock: supervisor.host };
+      const dead = { name, uid, ttl: 15, attempts };
+      await world.time.settled(reclaim(workshop, dead, new AbortController().signal));
+      await world.time.settled(next, EXPIRY_MS);
+      await world.time.advance(1_000);
+      expect(reportsOf('lost')).toMatchObject([{ how: 'ended', pod: { uid: holder.uid } }]);
+      expect(events()).toContain('Normal Reclaimed Lease invoices');
+      expect(events()).toContain('Warning LockLost Pod holder');
+    },
+  );
 
   it.each([
-    ['takes the holder out', {}, ''],
+    ['removes the holder', {}, ''],
     [
-      'puts another holder in its place',
+      'replaces the holder',
       { [`${HOLDER_PREFIX}0c-1`]: 'v=1 session=x uid=x ttl=15 mode=exclusive' },
       'kubectl-edit',
     ],
-  ])('by an edit of somebody who %s is told as a theft', async (_, added, by) => {
+  ])('is reported as stolen if a manual edit %s', async (_, added, by) => {
     await world.holderAndWaiter(2_000);
     const annotations = { [holderKey()]: null, ...added };
     await world.patchLease('invoices', { metadata: { annotations } }, 'kubectl-edit');
     await world.time.advance(1_000);
-    expect(told('lost')).toMatchObject([{ how: 'stolen', by }]);
+    expect(reportsOf('lost')).toMatchObject([{ how: 'stolen', by }]);
     expect(events()).toContain('Warning Stolen Lease invoices');
     expect(events()).toContain('Warning LockLost Pod holder');
   });
 
-  it('by leasehold release --force is told on the Pod only, as that command tells it on the lock', async () => {
+  it('gets an Event only on the Pod after leasehold release --force, which writes its own Event on the lock', async () => {
     const { next } = await world.holderAndWaiter(2_000);
     const person = world.process('person', '');
     const workshop = { api: leaseApi(person.requests, 'default', 5_000), clock: person.host };
@@ -135,29 +138,29 @@ describe('the end of a hold', () => {
     await world.time.settled(releaseHolder(workshop, must(holder)));
     await world.time.settled(next);
     await world.time.advance(1_000);
-    expect(told('lost')).toMatchObject([{ how: 'stolen', by: 'leasehold-repair' }]);
+    expect(reportsOf('lost')).toMatchObject([{ how: 'stolen', by: 'leasehold-repair' }]);
     expect(events().filter((one) => !one.includes('cquired'))).toEqual([
       'Warning LockLost Pod holder',
     ]);
   });
 
-  it('by a deletion while somebody waits is told as a theft', async () => {
+  it('is reported as stolen if the lock is deleted while it has a waiter', async () => {
     await world.holderAndWaiter(2_000);
     await world.deleteLease('invoices');
     await world.time.advance(1_000);
-    expect(told('lost')).toMatchObject([{ how: 'stolen', by: '' }]);
+    expect(reportsOf('lost')).toMatchObject([{ how: 'stolen', by: '' }]);
   });
 
-  it('by a session that somebody blanks by hand is told as a theft', async () => {
+  it('is reported as stolen if the session is revoked by hand', async () => {
     const { next } = await world.holderAndWaiter(12_000);
     const blank = { spec: { holderIdentity: '' } };
     await world.patchLease(world.sessionOf('holder').name, blank, 'kubectl-patch');
-    await world.time.settled(next, A_TTL_MS);
+    await world.time.settled(next, EXPIRY_MS);
     await world.time.advance(1_000);
-    expect(told('lost')).toMatchObject([{ how: 'stolen', by: 'kubectl-patch' }]);
+    expect(reportsOf('lost')).toMatchObject([{ how: 'stolen', by: 'kubectl-patch' }]);
   });
 
-  it('by a release to somebody of a newer version is no theft', async () => {
+  it('is not reported as stolen if the next waiter has a newer format version', async () => {
     const holder = await world.pod('holder');
     const held = await world.time.settled(holder.leasehold.lock('invoices').acquire());
     const newer = 'v=2 session=s uid=u ttl=15 mode=exclusive seen=1';
@@ -165,22 +168,22 @@ describe('the end of a hold', () => {
     await world.patchLease('invoices', { metadata: { annotations } });
     await world.time.advance(12_000);
     await held.release();
-    await world.time.advance(A_LOOK_MS);
+    await world.time.advance(STUCK_CHECK_MS);
     expect(world.lease('invoices')?.spec?.holderIdentity).toBe('');
-    expect(told('lost')).toEqual([]);
+    expect(reportsOf('lost')).toEqual([]);
   });
 
-  it('by a label that somebody puts on it is no theft', async () => {
+  it('is not reported as stolen just because another client labeled the lock', async () => {
     const { holder } = await world.holderAndWaiter(2_000);
     const labels = { team: 'billing' };
     await world.patchLease('invoices', { metadata: { labels } }, 'kubectl-label');
     await world.time.advance(1_000);
     await world.time.settled(holder.leasehold.close());
-    await world.time.advance(A_LOOK_MS);
-    expect(told('lost')).toEqual([]);
+    await world.time.advance(STUCK_CHECK_MS);
+    expect(reportsOf('lost')).toEqual([]);
   });
 
-  it('costs no more reads than a few a second, however many there are', async () => {
+  it('costs only a few reads per second, even if many holds end at once', async () => {
     const pods = await Promise.all(
       Array.from({ length: 150 }, (_, at) => world.pod(`p-${String(at)}`)),
     );
@@ -204,12 +207,12 @@ describe('the end of a hold', () => {
   });
 });
 
-describe('a queue that does not move', () => {
-  it('is told once an hour, with the state of the holder', async () => {
+describe('a stuck queue', () => {
+  it('is reported once an hour, with the state of the holder', async () => {
     await world.holderAndWaiter(STUCK_MS - 20_000);
-    expect(told('stuck')).toEqual([]);
+    expect(reportsOf('stuck')).toEqual([]);
     await world.time.advance(60_000);
-    expect(told('stuck')).toMatchObject([
+    expect(reportsOf('stuck')).toMatchObject([
       { lock: 'invoices', behind: 'alive', waiting: 1, pod: { name: 'waiter' } },
     ]);
     expect(events()).toEqual([
@@ -217,12 +220,12 @@ describe('a queue that does not move', () => {
       'Warning WaiterStuck Pod waiter',
     ]);
     await world.time.advance(3_000_000);
-    expect(told('stuck')).toHaveLength(1);
+    expect(reportsOf('stuck')).toHaveLength(1);
     await world.time.advance(700_000);
-    expect(told('stuck')).toHaveLength(2);
+    expect(reportsOf('stuck')).toHaveLength(2);
   });
 
-  it('is another one when somebody is granted the lock', async () => {
+  it('is not reported if a grant restarts the timer in time', async () => {
     const { holder, waiter, next } = await world.holderAndWaiter(STUCK_MS - 20_000);
     const third = await world.pod('third');
     const last = third.leasehold.lock('invoices').acquire();
@@ -230,7 +233,7 @@ describe('a queue that does not move', () => {
     await world.time.settled(holder.leasehold.close());
     await world.time.settled(next);
     await world.time.advance(STUCK_MS - 20_000);
-    expect(told('stuck')).toEqual([]);
+    expect(reportsOf('stuck')).toEqual([]);
     await world.time.settled(waiter.leasehold.close());
     await world.time.settled(last);
   });
@@ -243,13 +246,13 @@ describe('a queue that does not move', () => {
       { [`${HOLDER_PREFIX}0a-1`]: 'v=1 session=gone uid=gone ttl=3000 mode=exclusive' },
       'missing',
     ],
-  ])('is told behind %s', async (_, holders, behind) => {
+  ])('is reported with its cause if it is blocked by %s', async (_, holders, behind) => {
     await world.createLock('left', {
-      // Of a newer version, which nobody here may touch.
+      // A waiter with a newer format version, which this version must not modify.
       'queue.leasehold.dev/0b-1': 'v=2 session=s uid=u ttl=15 mode=exclusive seen=1',
       ...holders,
     });
-    await world.time.advance(STUCK_MS + A_LOOK_MS);
-    expect(told('stuck')).toMatchObject([{ lock: 'left', behind }]);
+    await world.time.advance(STUCK_MS + STUCK_CHECK_MS);
+    expect(reportsOf('stuck')).toMatchObject([{ lock: 'left', behind }]);
   });
 });

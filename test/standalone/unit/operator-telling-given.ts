@@ -65,7 +65,7 @@ export function labelled(change: 'set' | 'removed'): Report {
   return { type: 'leader-label', change, namespace: 'shop', pod: 'web-0', election: 'web' };
 }
 
-/** A clock that stands, a second after the end of the container, until it is moved. */
+/** A clock that advances only when `time` is set. It starts one second after the container's termination. */
 export class StandingClock implements Clock {
   time = 0;
   now(): number {
@@ -79,7 +79,7 @@ export class StandingClock implements Clock {
   }
 }
 
-/** Answers every request in the same way, and knows what was sent. */
+/** A fake transport that records requests and responds to them with a callback. */
 export class Answering implements Requests {
   readonly sent: KubeRequest[] = [];
   readonly #answer: (request: KubeRequest) => Outcome<unknown>;
@@ -94,11 +94,11 @@ export class Answering implements Requests {
     return Promise.resolve(FORBIDDEN);
   }
   close(): void {
-    // Nothing is open.
+    // There are no connections to close.
   }
 }
 
-/** Lets everything run that is ready. */
+/** Waits until all pending promise callbacks have run. */
 export function drain(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }

@@ -24,8 +24,8 @@ import {
 } from './operator-telling-given.ts';
 import { failure, notingLogger } from './told.ts';
 
-describe('the metrics', () => {
-  it('count what is reported, and tell the time from the death to the next holder', async () => {
+describe("the operator's metrics", () => {
+  it('count reports, and measure the time from a death to the next holder', async () => {
     const metrics = new Metrics(new StandingClock());
     const failed: Report = { type: 'failed', what: 'x', error: new Error('y') };
     const labels = [labelled('set'), labelled('set'), labelled('removed')];
@@ -50,7 +50,7 @@ describe('the metrics', () => {
     }
   });
 
-  it('begin at 0 for all that is known in advance, so that an alert sees the first increase', async () => {
+  it('start all known series at 0, so that an alert sees the first increase', async () => {
     const text = await new Metrics(new StandingClock()).registry.metrics();
     for (const series of [
       'leasehold_locks_lost_total{how="stolen"}',
@@ -63,7 +63,7 @@ describe('the metrics', () => {
     }
   });
 
-  it('leave out what the clocks of two machines make impossible', async () => {
+  it('omit negative durations caused by clock skew', async () => {
     const clock = new StandingClock();
     clock.time = -60_000;
     const metrics = new Metrics(clock);
@@ -71,7 +71,7 @@ describe('the metrics', () => {
     expect(await metrics.registry.metrics()).toContain('leasehold_death_to_holder_seconds_count 0');
   });
 
-  it('count requests as RBAC names them', async () => {
+  it('count requests by RBAC verb and status code', async () => {
     const codes = [200, 201, 409, 403, 503, 0, 200, 201, 403, 500];
     const server = createServer((_, answer) => {
       const code = codes.shift() ?? 200;
@@ -108,7 +108,7 @@ describe('the metrics', () => {
   });
 });
 
-it('the log tells the proof of each death, each label, and the same trouble once a minute', () => {
+it('the log includes proofs of death and label changes, and a repeated error only once a minute', () => {
   const { logger, lines } = notingLogger();
   const clock = new StandingClock();
   const log = operatorLog(logger, clock);
@@ -140,7 +140,7 @@ it('the log tells the proof of each death, each label, and the same trouble once
   });
   log(labelled('removed'));
   expect(lines.pop()?.message).toBe("removed the label of web's leader on Pod web-0");
-  const trouble: Report = { type: 'failed', what: 'follow Pods', error: new Error('refused') };
+  const trouble: Report = { type: 'failed', what: 'watch Pods', error: new Error('refused') };
   for (let times = 0; times < 10; times += 1) log(trouble);
   expect(lines).toHaveLength(1);
   clock.time = 60_000;
@@ -149,7 +149,7 @@ it('the log tells the proof of each death, each label, and the same trouble once
   expect(lines[1]?.fields).toMatchObject({ untold: 9 });
 });
 
-describe('the permissions', () => {
+describe('the permission check', () => {
   const reviewer = (isAllowed: (attributes: Record<string, string>) => boolean): Answering =>
     new Answering(({ path, body }) => {
       if (path === '/readyz') return OK;
@@ -157,7 +157,7 @@ describe('the permissions', () => {
       return done({ status: { allowed: isAllowed(spec.resourceAttributes) } }, 0);
     });
 
-  it('are asked for at the start', async () => {
+  it('passes if everything is allowed', async () => {
     await checkOperatorPermissions(
       reviewer(() => true),
       ['a'],
@@ -165,7 +165,7 @@ describe('the permissions', () => {
     );
   });
 
-  it('are named with the rule to add where they are missing', async () => {
+  it('fails with the RBAC rule to add if a permission is missing', async () => {
     const requests = reviewer(({ resource, verb }) => resource !== 'pods' || verb === 'list');
     const rule = '{ apiGroups: [""], resources: ["pods"], verbs: ["list", "watch"] }';
     await expect(checkOperatorPermissions(requests, undefined, 'own')).rejects.toEqual(
@@ -173,7 +173,7 @@ describe('the permissions', () => {
     );
   });
 
-  it('are told of where they are missing in some of several namespaces, which may have gone', async () => {
+  it('returns the missing permissions instead of failing if only some namespaces lack them', async () => {
     const requests = reviewer(({ namespace }) => namespace !== 'gone');
     const missing = await checkOperatorPermissions(requests, ['a', 'gone'], 'own');
     expect(missing).toHaveLength(4);
@@ -183,19 +183,19 @@ describe('the permissions', () => {
     });
   });
 
-  it('are found out by use where nobody may ask', async () => {
+  it('passes if access reviews are forbidden', async () => {
     await checkOperatorPermissions(new Answering(() => FORBIDDEN), undefined, 'own');
   });
 });
 
-describe('the probes', () => {
+describe('the probe server', () => {
   let server: Awaited<ReturnType<typeof serveProbes>> | undefined;
 
   afterEach(async () => {
     await server?.stop();
   });
 
-  it('tell health at once, readiness when all was read, and the metrics', async () => {
+  it('is healthy at once, ready after the cache has synced, and serves metrics', async () => {
     let isReady = false;
     const registry = new Registry();
     new Gauge({ name: 'leasehold_x', help: 'x', registers: [registry] }).set(1);

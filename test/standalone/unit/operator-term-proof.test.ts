@@ -17,30 +17,30 @@ import {
   restarted,
   running,
   time,
-  toldAt,
+  statusStoredAt,
   verdictOnLeader,
 } from './operator-given.ts';
-import { failure } from './told.ts';
+import { failure } from './reported.ts';
 
 const alive = { state: running('10:00:00') };
 
-describe('what proves that the leader of any election has ended', () => {
+describe('the proof that a leader is dead', () => {
   it.each([
     ['client-go and controller-runtime', `controller-0_${UUID}`],
     ['leasehold', 'controller-0_1f9a3c21'],
     ['cert-manager', 'controller-0-external-cert-manager-controller'],
     ['ingress-nginx, Kyverno and the sidecars of CSI drivers', 'controller-0'],
-  ])('is known by the identity that %s writes', (_, holder) => {
+  ])('recognizes the identity format of %s', (_, holder) => {
     expect(proof(held({ holder }))).toBeDefined();
     expect(proof(held({ holder }), [pod({ statuses: { main: alive } })])).toBeUndefined();
   });
 
-  it('is found by the name of a Pod in the network of its node', () => {
+  it('matches a Pod with hostNetwork by its name', () => {
     const inNetwork = pod({ spec: { hostNetwork: true } });
     expect(proof(held({ holder: 'controller-0' }), [inNetwork])).toBeDefined();
   });
 
-  it('is found by the hostname that the kubelet gives to a Pod', () => {
+  it('matches a Pod by the hostname that the kubelet gives it', () => {
     const name = `controller-${'x'.repeat(51)}-0`;
     expect(name).toHaveLength(64);
     const holder = `${name.slice(0, 62)}_${UUID}`;
@@ -52,7 +52,7 @@ describe('what proves that the leader of any election has ended', () => {
     expect(proof(held({ holder: `elected_${UUID}` }), [pod({ spec })])).toBeDefined();
   });
 
-  it('is the end of the container that the Lease or the Pod names', () => {
+  it('uses the container that an annotation of the Lease or Pod names', () => {
     const statuses = { main: { state: ended() }, proxy: alive };
     expect(proof(held(), [pod({ statuses })])).toBeUndefined();
     const annotations = { 'leasehold.dev/container': 'main' };
@@ -64,19 +64,19 @@ describe('what proves that the leader of any election has ended', () => {
     }
   });
 
-  it('counts a renewal in the second of the end for one before it, if the identity is unique', () => {
+  it('allows a renewal in the same second as the termination if the identity is unique', () => {
     expect(proof(held({ renewed: '11:30:00.900000' }))).toBeDefined();
     expect(proof(held({ renewed: '11:30:01.000000' }))).toBeUndefined();
   });
 
-  it('is the end before the restart, as the next process has another identity', () => {
+  it('can use the last termination of a restarted container, because the new process has another identity', () => {
     expect(proof(held(), [restarted])).toBeDefined();
     expect(proof(held({ acquired: '11:30:00.100000' }), [restarted])).toBeUndefined();
     const later = { acquired: '11:30:05.000000', renewed: '11:30:05.000000' };
     expect(proof(held(later), [restarted])).toBeUndefined();
   });
 
-  it('is of the Pod that was there at the last renewal, not of the next one of its name', () => {
+  it('uses the Pod that existed at the last renewal, not a later Pod with the same name', () => {
     const next = pod({
       metadata: { uid: 'next', creationTimestamp: time('11:30:02') },
       statuses: { main: { state: running('11:30:04') } },
@@ -89,48 +89,48 @@ describe('what proves that the leader of any election has ended', () => {
   });
 });
 
-describe('what proves nothing about a leader', () => {
+describe('a leader is not proven dead in the case of', () => {
   const elected = held({ holder: `elected_${UUID}` });
   const cases: Readonly<Record<string, [Lease, ObservedPod[]]>> = {
     'a missing Pod': [held(), []],
-    'the end of the container that the Pod names, if programs in others rely on the leader': [
+    'a termination, if programs in other containers rely on the leader': [
       held({ annotations: { 'leasehold.dev/container': '*' } }),
       [pod({ metadata: { annotations: { 'leasehold.dev/container': 'main' } } })],
     ],
-    'two Pods of that hostname': [
+    'two Pods with its hostname': [
       elected,
       ['a', 'b'].map((uid) => pod({ metadata: { name: uid, uid }, spec: { hostname: 'elected' } })),
     ],
-    'a Pod of that name in another namespace, too': [
+    'a second Pod with its name in another namespace': [
       held(),
       [pod(), pod({ metadata: { namespace: 'shop', uid: 'namesake' } })],
     ],
-    'another Pod that was given its name as hostname': [
+    'another Pod that uses its name as the hostname': [
       held(),
       [
         pod(),
         pod({ metadata: { name: 'b', uid: 'b' }, spec: { hostnameOverride: 'controller-0' } }),
       ],
     ],
-    'the hostname of a node': [
+    'an identity that is the name of a node': [
       held({ holder: `node-1_${UUID}` }),
       [pod({ metadata: { name: 'node-1' } })],
     ],
-    'the hostname of a Pod that has that of its node': [
+    'an identity that matches spec.hostname of a Pod with hostNetwork': [
       elected,
       [pod({ spec: { hostNetwork: true, hostname: 'elected' } })],
     ],
-    'a term that began in the second of the end': [
+    'a term that began in the second of the termination': [
       held({ acquired: '11:30:00.000000', renewed: '11:30:00.000000' }),
       [pod()],
     ],
     'a term that began before the container': [held({ acquired: '09:59:59.000000' }), [pod()]],
     'a renewal before the term began': [held({ renewed: '10:59:00.000000' }), [pod()]],
-    'a renewal after the end': [held({ renewed: '11:31:00.000000' }), [pod()]],
+    'a renewal after the termination': [held({ renewed: '11:31:00.000000' }), [pod()]],
     'a term without times': [held({ spec: { acquireTime: null } }), [pod()]],
-    'a term that was never renewed': [held({ spec: { renewTime: 'soon' } }), [pod()]],
+    'an invalid renewTime': [held({ spec: { renewTime: 'soon' } }), [pod()]],
     'an identity that is only a uuid': [held({ holder: UUID }), [pod()]],
-    'a part that is not unique': [held({ holder: 'controller-0_1' }), [pod()]],
+    'an identity with an unknown suffix': [held({ holder: 'controller-0_1' }), [pod()]],
     'an identity of a thousand characters': [held({ holder: 'x'.repeat(1_000) }), [pod()]],
     'a Pod in another namespace': [held(), [pod({ metadata: { namespace: 'shop' } })]],
   };
@@ -140,10 +140,10 @@ describe('what proves nothing about a leader', () => {
   });
 });
 
-describe('a name that the next process has too', () => {
+describe('a leader identity that the next process would reuse', () => {
   const holder = 'controller-0';
 
-  it('needs a renewal before the second of the end', () => {
+  it('is proven dead only if the last renewal is before the second of the termination', () => {
     expect(proof(held({ holder, renewed: '11:29:59.999999' }))).toBeDefined();
     expect(proof(held({ holder, renewed: '11:30:00.000000' }))).toBeUndefined();
     const stored = '11:30:00';
@@ -154,14 +154,14 @@ describe('a name that the next process has too', () => {
     ['the uid of the Pod', `controller-0_${UUID}`, UUID],
     ['the uid of the Pod in capitals', `controller-0_${UUID}`, UUID.toUpperCase()],
     ['the beginning of the uid', `controller-0_${UUID.slice(0, 8)}`, UUID],
-  ])('is also what has %s for its unique part', (_, identity, uid) => {
+  ])('includes an identity whose suffix is %s', (_, identity, uid) => {
     const again = { ...restarted, uid };
-    // The next process has gone on with the term of the one before.
+    // The next process has continued the previous process's term.
     expect(proof(held({ holder: identity, renewed: '11:30:00.900000' }), [again])).toBeUndefined();
     expect(proof(held({ holder: identity }), [again])).toBeDefined();
   });
 
-  it('is also what a pattern of your own takes for unique, and is of the Pod', () => {
+  it('includes one whose "unique" part in a custom pattern is derived from a Pod', () => {
     const own = holderPatterns(['^(?<pod>.+)/(?<unique>.+)$']);
     const renewed = '11:30:00.900000';
     const unique = (text: string, ...others: ObservedPod[]): TermEnd | undefined =>
@@ -173,13 +173,13 @@ describe('a name that the next process has too', () => {
     expect(unique('a1b2c3', namesake)).toBeUndefined();
   });
 
-  it('is not the old term that the next process goes on with', () => {
-    // It keeps the time at which the term began.
+  it('is not proven dead if the restarted process continues the term', () => {
+    // The restarted process keeps the term's `acquireTime`.
     expect(proof(held({ holder, renewed: '11:30:01.200000' }), [restarted])).toBeUndefined();
     expect(proof(held({ holder }), [restarted])).toBeDefined();
   });
 
-  it('may be that of a Pod elsewhere once its own is gone', () => {
+  it('is not proven dead once its Pod is deleted, because a replacement may use it', () => {
     const index = new PodStore();
     vanish(index, pod());
     expect(proof(held({ holder }), index.known('billing'))).toBeUndefined();
@@ -187,7 +187,7 @@ describe('a name that the next process has too', () => {
   });
 });
 
-it('orders the states of a Pod exactly at 19-digit resourceVersions', () => {
+it('compares 19-digit resourceVersions of a Pod exactly', () => {
   const index = new PodStore();
   const at = (offset: bigint) => ({ ...pod(), resourceVersion: String(LARGE_VERSION + offset) });
   index.update(at(0n));
@@ -196,11 +196,11 @@ it('orders the states of a Pod exactly at 19-digit resourceVersions', () => {
   expect(index.get(pod().uid)?.resourceVersion).toBe(at(2n).resourceVersion);
 });
 
-describe('a sidecar that ended before the leader', () => {
+describe("a sidecar that terminated before the leader's container", () => {
   const sidecar = { state: ended('11:20:00') };
   const statuses = { sidecar, main: { state: ended() } };
 
-  it('is over, and does not stop the release of a term that only one process can have', () => {
+  it('does not prevent the proof of death if the identity is unique', () => {
     expect(proof(held(), [pod({ statuses })])).toMatchObject({ container: 'main' });
     expect(proof(held({ renewed: '11:30:01.000000' }), [pod({ statuses })])).toBeUndefined();
     expect(proof(held(), [pod({ statuses: { sidecar, main: alive } })])).toBeUndefined();
@@ -208,59 +208,59 @@ describe('a sidecar that ended before the leader', () => {
     expect(proof(held(), [pod({ statuses: { ...statuses, sidecar: runsAgain } })])).toBeDefined();
   });
 
-  it('does stop it where the next process has that name, too', () => {
+  it('prevents the proof of death if the identity is not unique', () => {
     expect(proof(held({ holder: 'controller-0' }), [pod({ statuses })])).toBeUndefined();
   });
 });
 
-describe('clocks that do not agree about a term', () => {
-  /** The watch tells of the end, which the server has stored at this time, and again later. */
-  const heard = (storedAt: string, finish?: string): ReturnType<PodStore['known']> => {
+describe('clock checks in the proof that a leader is dead', () => {
+  /** The watch delivers the termination, stored at `storedAt`, and then a later update of the same status. */
+  const observed = (storedAt: string, finish?: string): ReturnType<PodStore['known']> => {
     const index = new PodStore();
     index.update(pod({ statuses: { main: alive } }));
     const main = { state: ended(finish) };
     for (const at of [storedAt, '11:50:00']) {
-      index.update(pod({ statuses: { main }, metadata: toldAt(at) }));
+      index.update(pod({ statuses: { main }, metadata: statusStoredAt(at) }));
     }
     return index.known('billing');
   };
 
-  it('need no silence for an end that was heard when it was reported', () => {
-    const dead = { kind: 'dead', isHeard: true };
-    expect(verdictOnLeader(held(), heard('11:30:00'))).toMatchObject(dead);
+  it('accept a termination at once if its first report was observed', () => {
+    const dead = { kind: 'dead', isObserved: true };
+    expect(verdictOnLeader(held(), observed('11:30:00'))).toMatchObject(dead);
     const named = held({ holder: 'controller-0' });
-    expect(verdictOnLeader(named, heard('11:30:00'))).toMatchObject(dead);
-    expect(verdictOnLeader(held(), heard('11:29:58'))).toBeUndefined();
+    expect(verdictOnLeader(named, observed('11:30:00'))).toMatchObject(dead);
+    expect(verdictOnLeader(held(), observed('11:29:58'))).toBeUndefined();
   });
 
-  it('are asked for silence otherwise', () => {
+  it('also require missed renewals if the first report of the termination was not observed', () => {
     const index = new PodStore();
-    const told = pod({ metadata: toldAt('11:30:00') });
+    const reported = pod({ metadata: statusStoredAt('11:30:00') });
     index.replace([pod({ statuses: { main: alive } })], undefined);
-    expect(verdictOnLeader(held(), index.known('billing', [told]))).toBeUndefined();
-    index.replace([told], undefined);
+    expect(verdictOnLeader(held(), index.known('billing', [reported]))).toBeUndefined();
+    index.replace([reported], undefined);
     const known = index.known('billing');
     expect(verdictOnLeader(held(), known)).toBeUndefined();
     const early = { kind: 'early', wait: 6_500 };
     expect(verdictOnLeader(held(), known, '11:30:00')).toMatchObject(early);
-    const dead = { kind: 'dead', isHeard: false };
+    const dead = { kind: 'dead', isObserved: false };
     expect(verdictOnLeader(held(), known, '11:30:06')).toMatchObject(dead);
     const undated = held({ spec: { leaseDurationSeconds: null } });
     expect(verdictOnLeader(undated, known, '12:00:00')).toBeUndefined();
   });
 
-  it('are seen at the last renewal, and at the end', () => {
+  it('detect clock skew at the last renewal and at the termination', () => {
     for (const stored of ['11:29:56', '11:30:01']) {
-      const verdict = verdictOnLeader(held({ stored }), heard('11:30:00'));
+      const verdict = verdictOnLeader(held({ stored }), observed('11:30:00'));
       expect(verdict).toMatchObject({ kind: 'doubtful', why: 'renewal' });
     }
-    const ahead = verdictOnLeader(held(), heard('11:30:00', '11:40:00'), '11:30:10');
+    const ahead = verdictOnLeader(held(), observed('11:30:00', '11:40:00'), '11:30:10');
     expect(ahead).toMatchObject({ kind: 'doubtful', why: 'end' });
   });
 });
 
-describe('a Pod that was deleted by force', () => {
-  /** More than are remembered. */
+describe('a force-deleted Pod', () => {
+  /** More Pods than the store remembers. */
   const MANY = 1_100;
   const successor = pod({ metadata: { uid: 'second' } });
   const lease = held({ acquired: '11:10:00.500000' });
@@ -272,7 +272,7 @@ describe('a Pod that was deleted by force', () => {
     index = new PodStore();
   });
 
-  /** Pods of a Job, whose container ran until the kubelet reported its end, or was never heard of again. */
+  /** Adds and deletes many Job Pods whose container has this state. */
   function vanishMany(state: object): void {
     for (let at = 0; at < MANY; at += 1) {
       const name = `job-${String(at)}`;
@@ -284,7 +284,7 @@ describe('a Pod that was deleted by force', () => {
     ['whose container had restarted', restarted],
     ['whose sidecar had ended', first({ main: alive, sidecar: { state: ended() } })],
     [
-      'whose container was lost from sight',
+      'whose container has an unknown status',
       first({
         main: {
           state: ended('11:40:00', { reason: 'ContainerStatusUnknown' }),
@@ -292,7 +292,7 @@ describe('a Pod that was deleted by force', () => {
         },
       }),
     ],
-  ])('and %s is not forgotten for Pods that end as usual', (_, one) => {
+  ])('%s is remembered even after many terminated Pods are deleted', (_, one) => {
     index.update(successor);
     expect(proof(lease, index.known('billing'))).toBeDefined();
     vanish(index, one);
@@ -301,14 +301,14 @@ describe('a Pod that was deleted by force', () => {
     expect(proof(lease, index.known('billing'))).toBeUndefined();
   });
 
-  it('is known by its name after many others that may live, too', () => {
+  it('is still remembered by name after many other running Pods are deleted', () => {
     index.update(successor);
     vanish(index, first({ main: alive }));
     vanishMany(running('10:00:00'));
     expect(proof(lease, index.known('billing'))).toBeUndefined();
   });
 
-  it('still counts for what it has told of the ends of its containers', () => {
+  it('still provides the container terminations that it reported', () => {
     vanish(index, restarted);
     expect(index.find(restarted.uid)?.containers[0]?.terminations).toHaveLength(1);
     expect(index.namespacesWithTerminations()).toEqual(new Set(['billing']));
@@ -320,10 +320,10 @@ function vanish(index: PodStore, one: ObservedPod): void {
   index.delete(one);
 }
 
-describe('which Leases may be released', () => {
+describe('isReclaimable', () => {
   const labelled = (value: string): Lease => held({ labels: { 'leasehold.dev/reclaim': value } });
 
-  it('are held elections that are opted in, by themselves or by their namespace', () => {
+  it('accepts held elections that are opted in by their own label or by their namespace', () => {
     expect(isReclaimable(held(), false)).toBe(false);
     expect(isReclaimable(held(), true)).toBe(true);
     expect(isReclaimable(labelled('enabled'), false)).toBe(true);
@@ -331,7 +331,7 @@ describe('which Leases may be released', () => {
     expect(isReclaimable(labelled('yes'), false)).toBe(false);
   });
 
-  it('are none of leasehold, none that are free, no heartbeats, and none whose leader the API server picks', () => {
+  it("rejects leasehold's own Leases, free Leases, heartbeats and coordinated elections", () => {
     for (const role of ['lock', 'session', 'state', 'other']) {
       expect(isReclaimable(held({ labels: { 'leasehold.dev/role': role } }), true)).toBe(false);
     }
@@ -346,6 +346,9 @@ describe('which Leases may be released', () => {
   });
 });
 
-it.each(['(?<pod>', 'no-group', '(?<host>.+)'])('refuses the pattern of holders %s', (source) => {
-  expect(() => holderPatterns([source])).toThrow(failure('INVALID_ARGUMENT'));
-});
+it.each(['(?<pod>', 'no-group', '(?<host>.+)'])(
+  'rejects the invalid holder pattern %s',
+  (source) => {
+    expect(() => holderPatterns([source])).toThrow(failure('INVALID_ARGUMENT'));
+  },
+);

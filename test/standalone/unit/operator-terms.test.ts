@@ -4,7 +4,7 @@ import type { Report } from '../../../src/operator/events/report.ts';
 import { unknown } from '../sim/world/answers.ts';
 import { OperatorWorld, ledLease, intercept } from './operator-world.ts';
 
-/** Well below the duration of a Lease: whoever leads in it does not by that. */
+/** Far below the lease duration, so a takeover within this time cannot be caused by expiry. */
 const SOON_MS = 3_000;
 const OPTED_IN = { 'leasehold.dev/reclaim': 'enabled' };
 
@@ -14,7 +14,7 @@ beforeEach(() => {
   world = new OperatorWorld();
 });
 
-/** A Pod that leads and one that stands; the term is 5 s old. */
+/** Creates a leader Pod and a candidate Pod, and lets the term run for 5 s. */
 async function leaderAndSuccessor(identity?: string) {
   const leader = await world.pod('leader');
   const successor = await world.pod('successor');
@@ -31,8 +31,8 @@ const optIn = (): Promise<void> =>
 const releases = (reports: readonly Report[]): Report[] =>
   reports.filter(({ type }) => type === 'released' || type === 'failed');
 
-describe('the Lease of a leader whose container has ended', () => {
-  it('is released as its holder would have done it, and the next candidate leads', async () => {
+describe('the Lease of a leader whose container has terminated', () => {
+  it('is released as in a clean shutdown, and the next candidate takes over', async () => {
     const { reports } = world.leader();
     const { leader, next } = await leaderAndSuccessor();
     await optIn();
@@ -53,7 +53,7 @@ describe('the Lease of a leader whose container has ended', () => {
     ]);
   });
 
-  it('is free, with the transitions as they were, when nobody stands', async () => {
+  it('becomes free, with leaseTransitions unchanged, if there is no other candidate', async () => {
     world.leader();
     const leader = await world.pod('leader');
     await world.createLease(ledLease('controller', leader.name, OPTED_IN));
@@ -69,7 +69,7 @@ describe('the Lease of a leader whose container has ended', () => {
     expect(spec?.acquireTime).toBe(spec?.renewTime);
   });
 
-  it('is left alone when it is not opted in, or opted out', async () => {
+  it('is not changed if it is not opted in, or has opted out', async () => {
     const { reports } = world.leader();
     const { leader } = await leaderAndSuccessor();
     await world.die(leader);
@@ -85,7 +85,7 @@ describe('the Lease of a leader whose container has ended', () => {
     expect(releases(reports)).toEqual([]);
   });
 
-  it('is released in a namespace that is opted in, and nothing else of it', async () => {
+  it('is released in an opted-in namespace, while other Leases there are not changed', async () => {
     world.leader();
     await world.labelNamespace(OPTED_IN);
     const { leader, next } = await leaderAndSuccessor();
@@ -98,17 +98,17 @@ describe('the Lease of a leader whose container has ended', () => {
     expect(world.lease('heartbeat')?.spec?.holderIdentity).toBe('leader');
   });
 
-  it('is released by whoever leads next, when nobody led at the time', async () => {
+  it('is released by the next operator if no operator was leading at the termination', async () => {
     const { leader, next } = await leaderAndSuccessor();
     await optIn();
     await world.die(leader);
     await world.time.advance(1_000);
     world.leader();
-    // Nobody has heard it when it was reported: so it has to be silent for two fifths of its duration.
+    // No operator observed the first report, so the proof needs two fifths of the lease duration without a renewal.
     await world.time.settled(next, 10_000);
   });
 
-  it('is released once by two operators that lead at the same time', async () => {
+  it('is released only once if two operators lead at the same time', async () => {
     const operators = [world.leader(), world.leader()];
     const { leader, next } = await leaderAndSuccessor();
     await optIn();
@@ -119,7 +119,7 @@ describe('the Lease of a leader whose container has ended', () => {
     expect(world.lease('controller')?.spec?.leaseTransitions).toBe(1);
   });
 
-  it('is released once although the answer was lost', async () => {
+  it('is released only once if the response is lost', async () => {
     const { requests, reports, lead } = world.operator();
     let writes = 0;
     intercept(requests, async (request, send) => {
@@ -140,8 +140,8 @@ describe('the Lease of a leader whose container has ended', () => {
   });
 });
 
-describe('a leader whose Pod tells no end of all of its containers', () => {
-  it('keeps its Lease when there is another of its name that the watch has not told yet', async () => {
+describe('a leader that is not proven dead', () => {
+  it('keeps its Lease if a new Pod with the same name is not in the cache yet', async () => {
     const { reports, host, requests, operator } = world.leader();
     const { leader } = await leaderAndSuccessor('leader');
     await optIn();
@@ -149,7 +149,7 @@ describe('a leader whose Pod tells no end of all of its containers', () => {
     await world.time.advance(2_000);
     intercept(requests, async (request, send) => {
       const outcome = await send();
-      // Replaced by force, on a node of its own, while the watch is behind.
+      // The Pod is force-deleted and replaced while the watch is behind.
       if (
         request.method === 'GET' &&
         request.path.endsWith('/leases') &&
@@ -168,7 +168,7 @@ describe('a leader whose Pod tells no end of all of its containers', () => {
     expect(releases(reports).filter(({ type }) => type === 'released')).toEqual([]);
   });
 
-  it('keeps the term that began again between the look and the write', async () => {
+  it("keeps its Lease if it renews between the operator's read and write", async () => {
     const { requests, reports, lead } = world.operator();
     const { leader, next } = await leaderAndSuccessor('leader');
     await optIn();
@@ -188,12 +188,12 @@ describe('a leader whose Pod tells no end of all of its containers', () => {
     expect(renewed).not.toBe('');
     expect(holder()).toBe('leader');
     expect(releases(reports)).toEqual([]);
-    // The duration of the Lease decides.
+    // The next candidate takes over only when the Lease expires.
     await world.time.settled(next);
   });
 });
 
-it('the Lease of a leader that was made again while it is released is left alone', async () => {
+it('an election Lease that is recreated while the operator releases it is not changed', async () => {
   const { requests, reports } = world.leader();
   const leader = await world.pod('leader');
   await world.time.settled(leader.leasehold.election('controller').acquire());
@@ -212,7 +212,7 @@ it('the Lease of a leader that was made again while it is released is left alone
       const spec = { ...before?.spec, renewTime: now() };
       await world.createLease({ metadata: { name: 'controller', labels: OPTED_IN }, spec });
     } else {
-      // Its leader renews before each further write.
+      // The leader renews before each further write.
       await world.patchLease('controller', { spec: { renewTime: now() } });
     }
     return send();

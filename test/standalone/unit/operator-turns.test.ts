@@ -7,15 +7,15 @@ import { refused } from '../sim/world/answers.ts';
 import { OperatorWorld, revocations, intercept } from './operator-world.ts';
 
 const SOON_MS = 1_000;
-const AT_ONCE = 100;
-const A_SECOND = 100;
+const BURST = 100;
+const PER_SECOND = 100;
 const MANY = 220;
 
-describe('of many sessions that end at once, those go first behind which somebody has waited longest', () => {
-  // None is among the first that are told of.
+describe('when many sessions die at once, those with the oldest waiters are revoked first', () => {
+  // None of these is among the first 100 Pods that are reported.
   const wanted = ['p-150', 'p-107', 'p-219', 'p-133', 'p-210', 'p-108'];
 
-  /** The waits are those for the wanted, in that order. */
+  /** Creates many Pods that hold locks. A waiter queues for the locks of `wanted`, in that order. */
   async function given() {
     const world = new OperatorWorld();
     const pods = await Promise.all(
@@ -38,7 +38,7 @@ describe('of many sessions that end at once, those go first behind which somebod
     return { world, waits: Promise.all(waiting), end };
   }
 
-  it('for an operator that begins to lead', async () => {
+  it('by an operator that starts leading afterwards', async () => {
     const { world, waits, end } = await given();
     const { reports, lead } = world.operator();
     await end();
@@ -51,24 +51,24 @@ describe('of many sessions that end at once, those go first behind which somebod
     expect(world.leases('lock')).toHaveLength(wanted.length);
   });
 
-  it('for one that leads, past those that it revokes at once, and so many a second', async () => {
+  it('by a leading operator, after its initial burst and within its rate limit', async () => {
     const { world, waits, end } = await given();
     const { reports } = world.leader();
     await world.time.advance(SOON_MS);
     await end();
     await world.time.advance(0);
-    expect(revocations(reports)).toHaveLength(AT_ONCE);
+    expect(revocations(reports)).toHaveLength(BURST);
     await world.time.advance(1_000);
-    expect(revocations(reports)).toHaveLength(AT_ONCE + A_SECOND);
+    expect(revocations(reports)).toHaveLength(BURST + PER_SECOND);
     await world.time.advance(1_000);
     await world.time.settled(waits, 0);
     const order = revocations(reports).map(({ proof }) => proof?.pod);
-    expect(order.slice(AT_ONCE, AT_ONCE + wanted.length)).toEqual(wanted);
+    expect(order.slice(BURST, BURST + wanted.length)).toEqual(wanted);
     expect(world.leases('lock')).toHaveLength(wanted.length);
   });
 });
 
-describe('the queue of those to reclaim', () => {
+describe('RevocationQueue', () => {
   const time = new VirtualTime();
   const clock = new Host(time);
   let queue: RevocationQueue;
@@ -81,7 +81,7 @@ describe('the queue of those to reclaim', () => {
     began = [];
   });
 
-  /** One whose name begins with `hangs` lasts for ever. */
+  /** Adds a revocation. It never completes if its name starts with `hangs`. */
   function add(
     name: string,
     awaitedSince = Infinity,
@@ -94,7 +94,7 @@ describe('the queue of those to reclaim', () => {
     return queue.add({ namespace, awaitedSince, run });
   }
 
-  it('has no namespace wait for the writes of another', async () => {
+  it('does not let hanging writes in one namespace block another namespace', async () => {
     void queue.run(stopping.signal);
     for (let at = 0; at < 50; at += 1) void add(`hangs-${String(at)}`, at, 'slow');
     await time.advance(0);
@@ -104,11 +104,11 @@ describe('the queue of those to reclaim', () => {
 
   it.each([
     ['last', 59_000, 20],
-    ['in the tenth turn if it has been there for a minute', 61_000, 9],
-  ])('lets one behind which nobody waits go %s', async (_, delay, turn) => {
+    ['in the tenth slot if it has been queued for a minute', 61_000, 9],
+  ])('runs a revocation without waiters %s', async (_, delay, turn) => {
     void add('unawaited');
     await time.advance(delay);
-    // Their clocks may be years ahead.
+    // The waiters' clocks may be years ahead.
     for (let at = 0; at < 20; at += 1) void add(String(at), clock.wall() + 1e12 - at);
     void queue.run(stopping.signal);
     await time.advance(0);
@@ -118,30 +118,30 @@ describe('the queue of those to reclaim', () => {
     expect(others).toHaveLength(20);
   });
 
-  it('gives up those whose turn has not come when the lead ends', async () => {
+  it('drops queued revocations when leadership ends', async () => {
     const lasts = queue.run(stopping.signal);
-    const results = Array.from({ length: AT_ONCE + 1 }, (_, at) => add(String(at)));
+    const results = Array.from({ length: BURST + 1 }, (_, at) => add(String(at)));
     await time.advance(0);
     stopping.abort();
     await time.settled(lasts, 0);
     expect(await results[0]).toBe(true);
-    expect(await results[AT_ONCE]).toBeUndefined();
+    expect(await results[BURST]).toBeUndefined();
   });
 });
 
-it('no lane waits for another, and what comes meanwhile is worked off together', async () => {
+it('WorkQueue runs lanes independently, and batches the values that are added while a lane is busy', async () => {
   const time = new VirtualTime();
-  const backlog = new WorkQueue<string>(new Host(time), { laneOf: (value) => value.slice(0, 1) });
+  const workQueue = new WorkQueue<string>(new Host(time), { laneOf: (value) => value.slice(0, 1) });
   const stopping = new AbortController();
   const worked: string[] = [];
   const blocked = Promise.withResolvers<undefined>();
-  const lasts = backlog.run(stopping.signal, async (values) => {
+  const lasts = workQueue.run(stopping.signal, async (values) => {
     worked.push(values.join(' '));
     if (values.includes('a1')) await blocked.promise;
   });
-  for (const value of ['a1', 'b1']) backlog.add(value);
+  for (const value of ['a1', 'b1']) workQueue.add(value);
   await time.advance(1);
-  for (const value of ['a2', 'a3', 'b2']) backlog.add(value);
+  for (const value of ['a2', 'a3', 'b2']) workQueue.add(value);
   await time.advance(1);
   expect(worked).toEqual(['a1', 'b1', 'b2']);
   blocked.resolve(undefined);
@@ -151,7 +151,7 @@ it('no lane waits for another, and what comes meanwhile is worked off together',
   await time.settled(lasts);
 });
 
-it('a namespace whose guard refuses holds up nothing, and is come back to', async () => {
+it('a revocation that the guard rejects is retried later and does not block other revocations', async () => {
   const world = new OperatorWorld();
   const { requests, reports } = world.leader();
   const pods = [await world.pod('guarded'), await world.pod('free')];
@@ -174,7 +174,7 @@ it('a namespace whose guard refuses holds up nothing, and is come back to', asyn
   for (const pod of pods) await world.reportEnd(pod);
   const [guarded, free] = waits;
   await world.time.settled(free ?? Promise.reject(new Error('there are two')), 100);
-  // Once for each try, of which there are as many as the backlog makes.
+  // There is one rejection for each retry of the work queue.
   await world.time.advance(2_000);
   expect(refusals).toBeLessThan(6);
   expect(revocations(reports).map(({ proof }) => proof?.pod)).toEqual(['free']);

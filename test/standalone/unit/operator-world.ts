@@ -15,12 +15,12 @@ const NAMESPACE = 'default';
 const LEASES = `/apis/coordination.k8s.io/v1/namespaces/${NAMESPACE}/leases`;
 const TTL_SECONDS = 15;
 
-/** A Pod with a process of its own that uses locks, and a kubelet that reports what it is told. */
+/** A Pod with a process that uses locks. The test plays the role of its kubelet. */
 export type TestPod = ReturnType<OperatorWorld['process']>;
-/** An operator: what it reports, and how to stop it in one way or another. */
+/** An operator replica, with its reports and with functions to start leading and to stop. */
 export type TestOperator = ReturnType<OperatorWorld['operator']>;
 
-/** A time, as kubelets report it. */
+/** Formats a time as the kubelet does, truncated to seconds. */
 export function seconds(wall: number): string {
   return `${new Date(wall).toISOString().slice(0, 19)}Z`;
 }
@@ -59,7 +59,7 @@ export class OperatorWorld {
     return pod;
   }
 
-  /** Another process in a Pod, or with no uid in none. */
+  /** Starts a process in the Pod with this UID, or outside any Pod if `uid` is empty. */
   process(name: string, uid: string, container?: string, ttl = TTL_SECONDS) {
     const host = new Host(this.time);
     const requests = new DirectRequests(this.handler, host, this.handler.tokens.ofUser(name));
@@ -78,7 +78,7 @@ export class OperatorWorld {
     requests.close();
   }
 
-  /** The kubelet reports that the container has ended, just now. Returns how. */
+  /** Reports, as the kubelet, that the container has just terminated. Returns the `terminated` state. */
   async reportEnd(pod: TestPod, more: object = {}): Promise<object> {
     this.#containers += 1;
     const terminated = {
@@ -93,7 +93,7 @@ export class OperatorWorld {
     return terminated;
   }
 
-  /** Its process ends, and the kubelet reports that at once. */
+  /** Crashes the Pod's process and reports the termination at once. */
   die(pod: TestPod): Promise<object> {
     this.crash(pod);
     return this.reportEnd(pod);
@@ -118,13 +118,13 @@ export class OperatorWorld {
     await this.#ask({ method: 'POST', path: LEASES, body: lease });
   }
 
-  /** A lock with these entries, as nobody in this world has written it. */
+  /** Creates a lock with these entries directly, without a client. */
   async createLock(name: string, annotations: object, spec?: object): Promise<void> {
     const labels = { 'leasehold.dev/role': 'lock' };
     await this.createLease({ metadata: { name, labels, annotations }, spec });
   }
 
-  /** @param manager - who does it, as the server notes it */
+  /** @param manager - the field manager of the write */
   async patchLease(name: string, patch: object, manager = 'leasehold'): Promise<void> {
     await this.#patch(`${LEASES}/${name}`, patch, manager);
   }
@@ -163,7 +163,7 @@ export class OperatorWorld {
     return answer.body;
   }
 
-  /** The labels of Pods that lead, by the Pod's name. */
+  /** The leader labels, by Pod name. */
   leaderLabels(): Record<string, string> {
     return this.#ofPods(({ labels }) => labels?.[LEADER_LABEL]);
   }
@@ -182,7 +182,7 @@ export class OperatorWorld {
     >;
   }
 
-  /** A Pod that holds the lock `invoices`, for so long, and one that waits for it. */
+  /** Creates a Pod that holds the lock `invoices` and a Pod that waits for it, then advances time by `heldMs`. */
   async holderAndWaiter(heldMs = 5_000) {
     const holder = await this.pod('holder');
     const waiter = await this.pod('waiter');
@@ -192,7 +192,7 @@ export class OperatorWorld {
     return { holder, waiter, held, next };
   }
 
-  /** Whether the session of the Pod is blank. */
+  /** Whether the Pod's session is revoked. */
   isRevoked(pod: TestPod): boolean {
     const session = this.leases('session').find(({ metadata }) => {
       return metadata.ownerReferences?.[0]?.uid === pod.uid;
@@ -221,7 +221,7 @@ export class OperatorWorld {
       reports,
       host,
       requests,
-      /** Begins to lead. */
+      /** Starts the controllers. */
       lead: (): void => void operator.lead(stopping.signal),
       stop: (): void => {
         stopping.abort();
@@ -230,7 +230,7 @@ export class OperatorWorld {
     };
   }
 
-  /** The session of this holder, or a blank one if that is empty. */
+  /** Finds the session of this holder. An empty `holder` finds a revoked session. */
   sessionOf(holder: string): { readonly name: string; readonly uid: string } {
     const session = this.leases('session').find(({ spec }) => spec?.holderIdentity === holder);
     const { name = '', uid = '' } = session?.metadata ?? {};
@@ -257,12 +257,12 @@ export class OperatorWorld {
   }
 }
 
-/** As a client reads it: a copy of its own, taken for what was asked for. */
+/** Returns a copy of a stored object, as a client would receive it. */
 function asRead(stored: object): Lease {
   return JSON.parse(JSON.stringify(stored)) as Lease;
 }
 
-/** The Lease of an election that is led since virtual time began. */
+/** An election Lease whose term began at the start of virtual time. */
 export function ledLease(name: string, holderIdentity: string, labels = {}): object {
   const now = '2026-01-01T00:16:40.000000Z';
   const times = { acquireTime: now, renewTime: now, leaseDurationSeconds: 15 };
@@ -278,7 +278,7 @@ export function intercept(
   requests.request = (asked) => handle(asked, () => request(asked));
 }
 
-/** What could not be done. */
+/** The reports of failed actions. */
 export function failures(reports: readonly Report[]): Report[] {
   return reports.filter(({ type }) => type === 'failed');
 }

@@ -3,12 +3,14 @@ import { microTime } from '../../../src/protocol/lease.ts';
 import type { WatchDialect } from '../../../src/testing/api-server/watches.ts';
 import { OperatorWorld, failures, intercept, revocations, seconds } from './operator-world.ts';
 
-/** Well below a ttl: whoever is granted a lock in it was not by the ttl. */
+/** Far below the TTL, so a grant within this time cannot be caused by expiry. */
 const SOON_MS = 1_000;
-/** A third and a tenth of the ttl, and what times lose that are cut to the second; below a ttl, too. */
+/**
+ * The time without renewal that a proof needs: TTL/3 + TTL/10, plus 2 s for truncated timestamps. Less than the TTL.
+ */
 const SILENT_MS = 8_500;
 /** The server ends a watch after this time. */
-const MOST_LIFETIME_MS = 130_000;
+const MAX_WATCH_MS = 130_000;
 
 let world: OperatorWorld;
 
@@ -17,7 +19,7 @@ beforeEach(() => {
 });
 
 describe('the operator', () => {
-  it('does nothing when the status of the container was lost, or the Pod is gone', async () => {
+  it("does nothing if a container's status is unknown or its Pod is deleted", async () => {
     const { reports } = world.leader();
     const { holder } = await world.holderAndWaiter();
     await world.reportEnd(holder, { reason: 'ContainerStatusUnknown' });
@@ -26,7 +28,7 @@ describe('the operator', () => {
     expect(reports).toEqual([]);
   });
 
-  it('takes the last state of a deleted Pod for what it proves', async () => {
+  it('uses the last state of a deleted Pod as proof of death', async () => {
     const standby = world.operator();
     const { holder, next } = await world.holderAndWaiter();
     await world.die(holder);
@@ -36,7 +38,7 @@ describe('the operator', () => {
     await world.time.settled(next, SOON_MS);
   });
 
-  it('only watches while another one leads', async () => {
+  it('syncs its cache but revokes nothing while it is on standby', async () => {
     const standby = world.operator();
     const { holder } = await world.holderAndWaiter();
     await world.die(holder);
@@ -46,7 +48,7 @@ describe('the operator', () => {
     expect(standby.reports).toEqual([]);
   });
 
-  it('takes a dead session out of a lock that a late request has put it into', async () => {
+  it('removes a dead session from a lock that a late request added it to', async () => {
     world.leader();
     const { holder, next } = await world.holderAndWaiter();
     await world.die(holder);
@@ -60,7 +62,7 @@ describe('the operator', () => {
     expect(world.lease('late')).toBeUndefined();
   });
 
-  it('goes on where another one was interrupted after its first write', async () => {
+  it('settles the locks of a session that another replica revoked just before it crashed', async () => {
     const first = world.leader();
     const holder = await world.podWith('a');
     await world.time.settled(holder.leasehold.lock('b').acquire());
@@ -81,7 +83,7 @@ describe('the operator', () => {
     expect(world.leases('lock')).toEqual([]);
   });
 
-  it('does no harm when two lead at once', async () => {
+  it('revokes each session only once if two replicas lead at the same time', async () => {
     const operators = [world.leader(), world.leader()];
     const pods = await Promise.all(
       Array.from({ length: 20 }, (_, at) => world.pod(`p-${String(at)}`)),
@@ -101,8 +103,8 @@ describe('the operator', () => {
   });
 
   it.each([
-    ['misses nothing in an outage of the API server', false],
-    ['reads all again when the server has forgotten where it was', true],
+    ['catches up on terminations after an API server outage', false],
+    ['relists when its resourceVersion has been compacted', true],
   ])('%s', async (_, isForgotten) => {
     const { host, requests } = world.leader();
     const { holder, next } = await world.holderAndWaiter();
@@ -116,7 +118,7 @@ describe('the operator', () => {
     await world.time.settled(next, 12_000);
   });
 
-  it('is not misled by a clock of its own that is a year off', async () => {
+  it('works correctly if its own clock is a year off', async () => {
     const { reports, lead, host } = world.operator();
     host.skew = 365 * 86_400_000;
     lead();
@@ -135,8 +137,8 @@ it.each<[WatchDialect, number]>([
   ['full', 0],
   ['no-watch-list', 0],
   ['no-watch-progress', 0],
-  ['held-back', MOST_LIFETIME_MS],
-])('an operator hears of Pods where watches are %s', async (dialect, most) => {
+  ['held-back', MAX_WATCH_MS],
+])('the operator sees a new Pod with the watch dialect %s', async (dialect, most) => {
   world.handler.watchDialect = dialect;
   const { operator, stop } = world.operator();
   await world.time.advance(300_000);
@@ -147,15 +149,15 @@ it.each<[WatchDialect, number]>([
   world.handler.close();
 });
 
-it('an end that the Pod contradicts while the operator waits for silence proves nothing', async () => {
+it('a session is not revoked if a later Pod status contradicts the termination', async () => {
   const { holder } = await world.holderAndWaiter();
   const terminated = await world.die(holder);
   const end = holder.host.wall();
   await world.time.advance(1_000);
-  // It has not heard the end when it was reported.
+  // This operator starts too late to observe the first report of the termination.
   const { reports } = world.leader();
   await world.time.advance(1_000);
-  // The clock was set back: what runs now seems to have begun before.
+  // The node's clock was set back, so the new run appears to have started before the termination.
   const next = {
     ...world.containerStatus({ running: { startedAt: seconds(end - 10_000) } }),
     containerID: 'containerd://next',
@@ -166,16 +168,16 @@ it('an end that the Pod contradicts while the operator waits for silence proves 
   expect(revocations(reports)).toEqual([]);
 });
 
-/** The process dies, and something is done to its session while the operator writes. */
+/** Crashes a holder, and calls `act` on its session just before the operator writes the revocation. */
 async function dyingWhile(
-  isHeard: boolean,
+  isObserved: boolean,
   act: (session: string) => Promise<void>,
 ): Promise<void> {
   const holder = await world.podWith('kept');
   await world.time.advance(5_000);
   const name = world.lease('kept')?.spec?.holderIdentity ?? '';
   world.crash(holder);
-  if (!isHeard) await world.reportEnd(holder);
+  if (!isObserved) await world.reportEnd(holder);
   await world.time.advance(10);
   const { requests } = world.leader();
   let isDone = false;
@@ -187,63 +189,66 @@ async function dyingWhile(
     return send();
   });
   await world.time.advance(10);
-  if (isHeard) await world.reportEnd(holder);
+  if (isObserved) await world.reportEnd(holder);
   await world.time.advance(SILENT_MS);
   expect(isDone).toBe(true);
 }
 
-it('a session that has lost its label while it is revoked keeps its locks: it may be renewed', async () => {
+it('a session that loses its role label during revocation keeps its locks, because it may still be renewed', async () => {
   await dyingWhile(true, (name) =>
     world.patchLease(name, { metadata: { labels: { 'leasehold.dev/role': null } } }),
   );
   expect(world.lease('kept')).toBeDefined();
 });
 
-it('a session that is renewed while it is revoked lives, if its end was not heard', async () => {
-  // By a clock that was set back: in the second of the end.
+it('a session that renews during revocation keeps its locks if the termination was not observed live', async () => {
+  // The clock was set back, so the renewal time is in the same second as the termination.
   const spec = { renewTime: '2026-01-01T00:16:45.500000Z' };
   await dyingWhile(false, (name) => world.patchLease(name, { spec }));
   expect(world.lease('kept')).toBeDefined();
 });
 
-it('a session that is deleted while it is revoked is missing for a ttl first, if its end was not heard', async () => {
+it('a session deleted during revocation keeps its locks for at least a TTL if the termination was not observed live', async () => {
   await dyingWhile(false, (name) => world.deleteLease(name));
   expect(world.lease('kept')).toBeDefined();
-  // Two sweeps.
+  // Wait for two sweeps.
   await world.time.advance(700_000);
   expect(world.lease('kept')).toBeUndefined();
 });
 
-it('a session that is deleted while it is revoked is dead at once, if its end was heard', async () => {
+it('a session deleted during revocation loses its locks at once if the termination was observed live', async () => {
   await dyingWhile(true, (name) => world.deleteLease(name));
   expect(world.lease('kept')).toBeUndefined();
 });
 
-describe('a session that began after the end, on a node whose clock was set back in between', () => {
+describe('a session that started after a container termination, on a node whose clock was set back in between', () => {
   it.each([
     ['a minute', 'before the operator leads', 60_000],
     ['an hour', 'while the operator leads', 3_600_000],
-  ])('by %s is never touched by an end that is reported %s', async (_, when, ahead) => {
-    const { reports, lead } = world.operator();
-    const leads = when.startsWith('while');
-    if (leads) lead();
-    const { holder, next } = await world.holderAndWaiter();
-    world.crash(holder);
-    const again = world.process(holder.name, holder.uid, 'main');
-    const held = await world.time.settled(again.leasehold.lock('other').acquire());
-    await world.time.advance(10);
-    await world.reportEnd(holder, { finishedAt: seconds(again.host.wall() + ahead) });
-    if (!leads) lead();
-    await world.time.settled(next, 20_000);
-    await world.time.advance(Math.max(700_000, 2 * ahead));
-    expect(held.valid).toBe(true);
-    expect(world.lease('other')).toBeDefined();
-    const doubts = reports.filter(({ type }) => type === 'doubtful');
-    expect(doubts).toMatchObject([{ why: 'end' }, { why: 'end' }]);
-    expect(revocations(reports)).toEqual([]);
-  });
+  ])(
+    'is not revoked if the clock moved by %s and the termination is reported %s',
+    async (_, when, ahead) => {
+      const { reports, lead } = world.operator();
+      const leads = when.startsWith('while');
+      if (leads) lead();
+      const { holder, next } = await world.holderAndWaiter();
+      world.crash(holder);
+      const again = world.process(holder.name, holder.uid, 'main');
+      const held = await world.time.settled(again.leasehold.lock('other').acquire());
+      await world.time.advance(10);
+      await world.reportEnd(holder, { finishedAt: seconds(again.host.wall() + ahead) });
+      if (!leads) lead();
+      await world.time.settled(next, 20_000);
+      await world.time.advance(Math.max(700_000, 2 * ahead));
+      expect(held.valid).toBe(true);
+      expect(world.lease('other')).toBeDefined();
+      const doubts = reports.filter(({ type }) => type === 'doubtful');
+      expect(doubts).toMatchObject([{ why: 'end' }, { why: 'end' }]);
+      expect(revocations(reports)).toEqual([]);
+    },
+  );
 
-  it('is never touched when it renews again and again, whatever the times say', async () => {
+  it('is not revoked if it keeps renewing, regardless of the timestamps', async () => {
     const { requests, reports, lead } = world.operator();
     const { holder } = await world.holderAndWaiter();
     lead();

@@ -21,7 +21,7 @@ afterEach(() => {
   }
 });
 
-it('a command to which signals may not be sent goes on, and its supervisor with it', async () => {
+it('the supervisor keeps running if sending a signal to its command fails with EPERM', async () => {
   const running = superviseCommand(['sleep', '1000'], process.env);
   const child = vi.mocked(spawn).mock.results[0]?.value as ChildProcess;
   for (let signals = 0; signals < 2; signals += 1) child.emit('error', new Error('kill EPERM'));
@@ -29,7 +29,7 @@ it('a command to which signals may not be sent goes on, and its supervisor with 
   expect(await running).toBe(137);
 });
 
-it('a lock server that crashes at each start is started after ever longer pauses, until it is told to end', async () => {
+it('a lock server that crashes at every start is restarted with increasing backoff until SIGTERM', async () => {
   const running = superviseServer(['sh', '-c', 'kill -9 $$'], process.env);
   await vi.waitFor(
     () => {

@@ -14,7 +14,7 @@ afterEach(() => {
   for (const listener of others) process.on('SIGTERM', listener);
 });
 
-it('leaves a signal to an application that handles it, if told so', async () => {
+it('optionally leaves a signal to the application if that has its own handler', async () => {
   const kill = vi.spyOn(process, 'kill').mockReturnValue(true);
   const handle = vi.fn();
   const close = vi.fn(() => Promise.resolve());
@@ -34,7 +34,7 @@ it('leaves a signal to an application that handles it, if told so', async () => 
   stop();
 });
 
-it('a SIGTERM that arrives twice is one, and a later one the end', () => {
+it('a duplicate SIGTERM is ignored, but one that comes a second later terminates the process', () => {
   const kill = vi.spyOn(process, 'kill').mockReturnValue(true);
   const close = vi.fn(() => new Promise<void>(() => undefined));
   releaseOnSignals({ close }, ['SIGTERM']);
@@ -49,7 +49,7 @@ it('a SIGTERM that arrives twice is one, and a later one the end', () => {
   expect(close).toHaveBeenCalledTimes(1);
 });
 
-it('a SIGHUP by which the application reloads its configuration closes nothing', () => {
+it('SIGHUP does not close the client if the application handles it, for example to reload its configuration', () => {
   const reload = vi.fn();
   const close = vi.fn(() => Promise.resolve());
   process.on('SIGHUP', reload);

@@ -8,10 +8,10 @@ import { contended, locked } from './world/locked.ts';
 import { World } from './world/world.ts';
 
 const HOUR = 3_600_000;
-/** Its session goes on although nobody needs it. */
+/** Options for a process whose session is never closed for being idle. */
 const RESTLESS = { restAfter: Infinity };
 
-/** Process `a` has released lock `x`, and a restore has brought its entry back. Returns the hold that has ended. */
+/** Process `a` releases lock `x`, and a restore from backup brings its entry back. Returns the released hold. */
 async function broughtBack({ time, store, a }: World): Promise<Held> {
   const held = await time.settled(a.acquire('x'));
   const copy = must(store.peek('x'));
@@ -20,8 +20,8 @@ async function broughtBack({ time, store, a }: World): Promise<Held> {
   return held;
 }
 
-describe('by hand', () => {
-  it('a lock that is deleted is not held by whoever made it before that, and learns of it late', async () => {
+describe('after manual edits and restores', () => {
+  it('a process that gets a late response to its CREATE of a since-deleted lock does not hold it', async () => {
     const { world, time, b, c, held: first } = await locked();
     const [ofB, ofC] = [b.acquire('x'), c.acquire('x')];
     await time.advance(5_000);
@@ -31,7 +31,7 @@ describe('by hand', () => {
     await time.advance(100);
     expect(first.valid).toBe(false);
     expect(world.holders('x')).toHaveLength(1);
-    // Made by b, which has not been told so yet.
+    // `b` has recreated the lock, but has not received the response yet.
     world.store.removeByHand('x');
     const held = await time.settled(ofC, 2_000);
     const robbed = await time.settled(ofB, 5_000);
@@ -41,7 +41,7 @@ describe('by hand', () => {
     expect(robbed.signal.reason).toMatchObject({ code: 'LOST' });
   });
 
-  it('a lock that is deleted under its holder is LOST', async () => {
+  it('a hold ends with LOST if its lock is deleted', async () => {
     const { world, time, b, held } = await locked();
     await time.advance(2_000);
     world.store.removeByHand('x');
@@ -53,7 +53,7 @@ describe('by hand', () => {
     expect(next.valid).toBe(true);
   });
 
-  it('a lock that is deleted under its waiters goes to the first that finds it', async () => {
+  it('the waiters of a deleted lock still acquire it, one after the other', async () => {
     const { world, time, b, c } = await locked();
     const waiting = [b.acquire('x'), c.acquire('x')];
     await time.advance(2_000);
@@ -62,7 +62,7 @@ describe('by hand', () => {
     await time.settled(Promise.all(waiting), 2_000);
   });
 
-  it('a session that is deleted ends its holds', async () => {
+  it('deleting a session ends its holds', async () => {
     const { world, time, a, held } = await locked();
     world.store.removeByHand(sessionOf(world, 'a').metadata.name);
     await time.advance(TTL / 3 + 100);
@@ -70,7 +70,7 @@ describe('by hand', () => {
     expect(a.eventsOf('session-lost')[0]?.reason).toBe('deleted');
   });
 
-  it('a session that is made again is another one, also for its owner', async () => {
+  it('a recreated session counts as a different session, also for its owner', async () => {
     const { world, time, held, waiting } = await contended(1_000);
     const { metadata, spec } = sessionOf(world, 'a');
     const { name, labels } = metadata;
@@ -84,11 +84,11 @@ describe('by hand', () => {
     await time.settled(waiting, 2 * TTL);
   });
 
-  it('a session whose duration is shortened counts for as long as its entries say', async () => {
+  it("shortening a session's duration has no effect, because the TTL in its entries applies", async () => {
     const { world, time, a, held, waiting } = await contended(1_000);
     const { name } = sessionOf(world, 'a').metadata;
     world.store.editByHand(name, {}, { leaseDurationSeconds: 1 });
-    // Before it can write the right one again.
+    // Pause the owner before it can restore the correct duration.
     await world.standstill(a, TTL / 2);
     expect(held.valid).toBe(true);
     expect(world.queue('x')).toHaveLength(1);
@@ -96,7 +96,7 @@ describe('by hand', () => {
     await time.settled(waiting);
   });
 
-  it('an entry that is brought back is challenged, disowned and dropped', async () => {
+  it('a restored entry is challenged, abandoned by its owner and removed', async () => {
     const { world, time, a, b } = new World();
     const kept = await time.settled(a.acquire('kept'));
     await broughtBack(world);
@@ -111,7 +111,7 @@ describe('by hand', () => {
   });
 
   it.each(['acquire', 'tryAcquire'] as const)(
-    'a restored etcd gives out old versions again: what %s takes is given back',
+    'a lock from %s can be released after an etcd restore reuses old resourceVersions',
     async (how) => {
       const { world, time, a } = new World();
       const { revision } = world.store;
@@ -120,7 +120,7 @@ describe('by hand', () => {
         world.store.editByHand('x', { labels: { edited: String(edit) } });
       }
       await time.settled(first.release());
-      // All but the session, which was made before.
+      // Roll back everything except the session, which was created first.
       world.restore(revision + 1);
       const held = await time.settled(a[how]('x'));
       await time.settled(held?.release() ?? Promise.resolve());
@@ -128,7 +128,7 @@ describe('by hand', () => {
     },
   );
 
-  /** As it is when etcd gives out a version again: an hour ago `a` has renewed over a revocation that `b` has seen. */
+  /** Simulates an etcd restore: `b` saw the session of `a` revoked an hour ago, but the session is alive again. */
   async function revived(): Promise<World> {
     const { world, time, store } = new World();
     const [a, b] = [world.process('a', RESTLESS), world.process('b', RESTLESS)];
@@ -146,21 +146,21 @@ describe('by hand', () => {
     return world;
   }
 
-  it('a session that lives again after its revocation is left what it has, after an hour', async () => {
+  it('a revoked session that is revived can hold locks again after an hour', async () => {
     const { world, time, a, b } = await revived();
     const again = await time.settled(a.acquire('x'));
     const next = b.acquire('x');
     await time.advance(3 * TTL);
     expect(again.valid).toBe(true);
     await time.settled(again.release());
-    // Once it has died it is found dead as any other.
+    // If it then dies, its death is detected as usual.
     await world.passOn(next);
     await time.settled(a.acquire('x'));
     a.crash();
     await time.settled(b.acquire('x'), TTL + 3_000);
   });
 
-  it('it runs its job alone then, and is a party of barriers', async () => {
+  it('a revived session runs its job exclusively and can pass barriers', async () => {
     const { time, a, b } = await revived();
     const runs: string[] = [];
     const job = (process: VirtualProcess): void => {
@@ -181,7 +181,7 @@ describe('by hand', () => {
     await time.settled(Promise.all([a.close(), b.close()]));
   });
 
-  it('whether a dead one lives again is asked later and later, while that cannot be read', async () => {
+  it('failed checks of whether a dead session was revived are retried with backoff', async () => {
     const { world, time, a, b } = await revived();
     await time.settled(a.acquire('x'));
     const session = sessionOf(world, 'a').metadata.name;
@@ -198,7 +198,7 @@ describe('by hand', () => {
     await time.settled(waiting, TTL);
   });
 
-  it('an entry that its holder cannot read any more is taken out by its release', async () => {
+  it("a release removes the holder's entry even if it has become unreadable", async () => {
     const { time, store, b, held } = await locked();
     const [holder = ''] = Object.keys(must(store.peek('x')).metadata.annotations ?? {});
     store.editByHand('x', { annotations: { [holder]: 'v=1  edited' } });
@@ -208,7 +208,7 @@ describe('by hand', () => {
     await time.settled(b.acquire('x'));
   });
 
-  it('an entry that is brought back is asked about behind others of which nobody asks', async () => {
+  it('restored entries of a holder and several waiters are all challenged and removed', async () => {
     const { world, time } = new World();
     const processes = ['a', 'b', 'c', 'd'].map((name) => world.process(name, RESTLESS));
     const held = await time.settled(world.a.acquire('x'));
@@ -222,11 +222,11 @@ describe('by hand', () => {
       metadata: { name, ...(labels ? { labels } : {}), ...(annotations ? { annotations } : {}) },
       ...(record.spec ? { spec: record.spec } : {}),
     });
-    // Those before it in the queue are of processes that live, and have given them up.
+    // The restored entries ahead of `e` belong to live processes that no longer want the lock.
     await time.settled(world.process('e').acquire('x'), 24 * TTL);
   });
 
-  it('is asked about soon by whoever has come to the front', async () => {
+  it('a waiter challenges a restored entry soon after it reaches the head of the queue', async () => {
     const { world, time, a } = new World();
     await time.settled(a.acquire('kept'));
     await broughtBack(world);
@@ -237,7 +237,7 @@ describe('by hand', () => {
     await time.settled(world.process('last').acquire('x'), 3 * TTL);
   });
 
-  it('a challenge of an entry that is current changes nothing', async () => {
+  it('a challenge of a current entry changes nothing', async () => {
     const { time, a, b, held, waiting } = await contended(20 * TTL);
     expect(b.eventsOf('challenge').length).toBeGreaterThan(0);
     expect(a.eventsOf('void')).toEqual([]);
@@ -246,7 +246,7 @@ describe('by hand', () => {
     await time.settled(waiting, 1_000);
   });
 
-  it('a challenge of an attempt that is still to come does not end that', async () => {
+  it('a challenge of a future attempt ID does not invalidate that attempt', async () => {
     const { world, time, a, b } = new World();
     await world.passOn(a.acquire('x'));
     const { name } = sessionOf(world, 'a').metadata;
@@ -258,7 +258,7 @@ describe('by hand', () => {
     expect(await time.settled(b.tryAcquire('x'))).toBeUndefined();
   });
 
-  it('an entry that is brought back is seen at once by a process that waits itself', async () => {
+  it('a process detects its own restored entry at once when it acquires the same lock', async () => {
     const { world, time, a } = new World();
     const held = await broughtBack(world);
     await time.advance(10);
@@ -267,7 +267,7 @@ describe('by hand', () => {
     expect(next.fence).toBeGreaterThan(held.fence);
   });
 
-  it('a void id on the session makes an entry as good as dead', async () => {
+  it('an entry counts as dead if its session lists the attempt as abandoned', async () => {
     const { world, time, b, held } = await locked();
     const copy = must(world.store.peek('x')).metadata.annotations ?? {};
     await time.settled(held.release());
@@ -280,10 +280,10 @@ describe('by hand', () => {
     await time.settled(b.acquire('x'), 5_000);
   });
 
-  it('constant edits of labels do not stop a release, nor a handover', async () => {
+  it('continuous label edits block neither a release nor the handover', async () => {
     const { world, time, held, waiting } = await contended(2_000);
     const edit = () => world.store.editByHand('x', { labels: { edited: String(time.now) } });
-    // Each request of the releaser meets a version that it does not know.
+    // Edit the lock just before each request of the releasing process arrives, so that it conflicts.
     world.inject((request) => {
       if (request.process !== 'a' || request.name !== 'x') return undefined;
       time.schedule(0.9, edit);

@@ -14,7 +14,7 @@ import { World } from './world/world.ts';
 
 const GARBAGE = (id: string) => ({ [HOLDER_PREFIX + id]: 'garbage' });
 
-/** What somebody on call does to lock `x`. */
+/** The actions of an administrator on lock `x`. */
 function onCall(world: World) {
   const { workshop, host } = tools(world);
   const { time } = world;
@@ -32,7 +32,7 @@ function onCall(world: World) {
   };
 }
 
-/** Process `a` holds the lock, `b` waits for it if that is wanted, and somebody on call has looked at it. */
+/** Process `a` holds the lock, `b` optionally waits for it, and an administrator has looked up the holder. */
 async function seen({ isAwaited = false } = {}) {
   const world = new World();
   const { time, a, b } = world;
@@ -46,7 +46,7 @@ async function seen({ isAwaited = false } = {}) {
 }
 
 describe('release by force', () => {
-  it('grants to the next in one write, and a holder that watches learns at once', async () => {
+  it('grants the lock to the next waiter in one write, and a holder with a watch notices at once', async () => {
     const { world, time, a, held, next, op, holder } = await seen({ isAwaited: true });
     expect(holder.session).toMatchObject({ state: 'present', identity: 'a' });
     const before = world.requests.length;
@@ -60,20 +60,20 @@ describe('release by force', () => {
     await time.advance(10);
     expect(held.valid).toBe(false);
     expect(held.signal.reason).toMatchObject({ code: 'LOST' });
-    // Its other locks are untouched, and its session goes on.
+    // The former holder keeps its session, and so its other locks.
     expect(a.eventsOf('session-lost')).toEqual([]);
     await time.settled(held.release());
     expect(following.valid).toBe(true);
   });
 
-  it('deletes the Lease when nobody waits', async () => {
+  it('deletes the Lease if there are no waiters', async () => {
     const { world, op, holder } = await seen();
     expect(await op.release(holder)).toMatchObject({ deleted: true, granted: [] });
     expect(world.store.peek('x')).toBeUndefined();
   });
 
   it.each(['remove', 'replace'] as const)(
-    'is refused at once where the guard wants a verb for it: %s',
+    'fails at once with FORBIDDEN if the guard rejects the %s request',
     async (verb) => {
       const { world, op, holder } = await seen({ isAwaited: verb === 'replace' });
       world.injectEach(on('op', verb, 'x'), guardSays('settle'));
@@ -81,7 +81,7 @@ describe('release by force', () => {
     },
   );
 
-  it('says what it did where the guard lets it empty the record, and somebody comes before the end', async () => {
+  it('reports an unconfirmed release if it empties the record but the following DELETE conflicts', async () => {
     const { world, op, holder } = await seen();
     let removals = 0;
     world.inject((request) => {
@@ -95,9 +95,9 @@ describe('release by force', () => {
     expect(released).toMatchObject({ kind: 'released', deleted: false, confirmed: false });
   });
 
-  it('is learnt at the next renewal by a holder that does not watch its lock', async () => {
+  it('is noticed at the next renewal by a holder that does not watch its lock', async () => {
     const { world, time, a } = new World();
-    // Such a process has a hundred others that it watches.
+    // A process watches at most a hundred locks, so use them up.
     for (let lock = 0; lock < 100; lock += 1) {
       await time.settled(a.lock(`other-${String(lock)}`).acquire());
     }
@@ -108,7 +108,7 @@ describe('release by force', () => {
     const holder = await op.look();
     await op.release(holder);
     await time.advance(20);
-    // This is what a steal is: only the fence protects.
+    // The former holder still believes that it holds the lock. Only the fencing token protects in this state.
     expect(held.valid).toBe(true);
     expect(await op.tell(holder)).toBe(true);
     await time.runUntil(() => !held.valid, TTL / 3 + 100);
@@ -117,7 +117,7 @@ describe('release by force', () => {
     expect(sessionOf(world, 'a').metadata.annotations ?? {}).toEqual({});
   });
 
-  it('is learnt by a paused holder when it goes on', async () => {
+  it('is noticed by a paused holder when it resumes', async () => {
     const { time, a, held, next, op, holder } = await seen({ isAwaited: true });
     a.host.pause();
     await op.release(holder);
@@ -130,20 +130,20 @@ describe('release by force', () => {
     expect(following.valid).toBe(true);
   });
 
-  it('leaves whoever was granted meanwhile alone, however long the answer takes', async () => {
+  it('does not remove a new holder that got the lock while the user was confirming', async () => {
     const { time, b, held, next, op, holder } = await seen({ isAwaited: true });
     await time.settled(held.release());
     const following = await next(1_000);
     expect(await op.release(holder)).toMatchObject({ kind: 'gone', holders: [{}] });
     expect(following.valid).toBe(true);
     await time.settled(following.release());
-    // Made again under the same name by another.
+    // Another attempt recreates the lock under the same name.
     const other = await time.settled(b.lock('x').acquire());
     expect(await op.release(holder)).toMatchObject({ kind: 'gone' });
     expect(other.valid).toBe(true);
   });
 
-  it('goes on when others join or edit, and never twice', async () => {
+  it('succeeds despite concurrent joins and edits, and does nothing when repeated', async () => {
     const { world, time, b, op, holder } = await seen();
     const waiting = b.lock('x').acquire();
     await time.advance(3_000);
@@ -156,7 +156,7 @@ describe('release by force', () => {
   });
 
   it.each(['replace', 'remove'] as const)(
-    'knows its own %s again whose answer was lost',
+    'recognizes its own %s request after a lost response',
     async (verb) => {
       const isAwaited = verb === 'replace';
       const { world, next, op, holder } = await seen({ isAwaited });
@@ -171,7 +171,7 @@ describe('release by force', () => {
     },
   );
 
-  it('says so when it is unknown whether it was done', async () => {
+  it('fails with API_UNREACHABLE if the outcome of its write is unknown', async () => {
     const { world, held, op, holder } = await seen();
     world.inject((request) => {
       if (!on('op', 'remove', 'x')(request)) return undefined;
@@ -182,7 +182,7 @@ describe('release by force', () => {
     expect(held.valid).toBe(true);
   });
 
-  it('stops when a session that was shown as silent renews again', async () => {
+  it('does nothing if a session that was shown as silent has renewed since', async () => {
     const { world, time, a } = new World();
     const held = await time.settled(a.lock('x').acquire());
     await time.advance(5_100);
@@ -197,7 +197,7 @@ describe('release by force', () => {
     expect(held.valid).toBe(true);
   });
 
-  it('passes over waiters whose session was revoked', async () => {
+  it('skips waiters whose session was revoked', async () => {
     const { world, time, b, op } = await seen();
     void rejection(b.lock('x').acquire());
     await time.advance(100);
@@ -209,7 +209,7 @@ describe('release by force', () => {
     expect((await time.settled(waiting, 50)).valid).toBe(true);
   });
 
-  it('removes a holder that cannot be read, when it is named', async () => {
+  it('removes an unreadable holder that is selected by its attempt ID', async () => {
     const { world, time, a } = new World();
     const metadata = { name: 'x', annotations: { ...GARBAGE('0a-1'), ...GARBAGE('0c-1') } };
     world.store.create({ metadata }, { manager: 'kubectl' });
@@ -228,7 +228,7 @@ describe('release by force', () => {
     expect(world.holders('x')).toHaveLength(1);
   });
 
-  it('finds what there is', async () => {
+  it('finds no holder for a free lock or an unknown attempt, and rejects a foreign Lease', async () => {
     const { world, time } = new World();
     const op = onCall(world);
     expect(await op.find()).toEqual({ record: undefined, holder: undefined });

@@ -15,14 +15,14 @@ import { FORBIDDEN, must, on, rejection, sleep } from './world/helpers.ts';
 import { RETRY_PERIOD } from './world/times.ts';
 import { World } from './world/world.ts';
 
-/** As `leasehold resign` writes it. */
+/** Writes a resignation request, as `leasehold resign` does. */
 function ask(world: World, to?: string): void {
   const asked = withResignRequest(leaseOf(world), to);
   expect(world.store.replace(asked, { manager: 'kubectl' }).kind).toBe('done');
 }
 
 describe('a leader that is asked to resign', () => {
-  it('stops its work, keeps the Lease until that has ended, and then gives it up', async () => {
+  it('stops its work, renews the Lease until the work has ended, and then releases it', async () => {
     const { world, time, a, b } = unled();
     let stoppedAt = 0;
     void a.election.run(async ({ signal }) => {
@@ -40,7 +40,7 @@ describe('a leader that is asked to resign', () => {
     expect(a.process.eventsOf('resign-requested')).toHaveLength(1);
     expect(a.election.leadership?.signal.aborted).toBe(true);
     await time.advance(3_000);
-    // Its work is still ending: it renews, and nobody else may lead.
+    // The leader's work is still stopping, so it keeps renewing and no other candidate may lead.
     expect(a.election.leadership?.valid).toBe(true);
     expect(leaseOf(world).spec?.holderIdentity).toBe('a_1');
     const next = await time.settled(waiting);
@@ -48,13 +48,13 @@ describe('a leader that is asked to resign', () => {
     expect(time.now - stoppedAt).toBeLessThan(10);
     expect(next.identity).toBe('b_1');
     expect(notesOf(leaseOf(world))).toEqual({});
-    // The old leader stands again, behind the new one.
+    // The former leader is a candidate again, and does not displace the new leader.
     await time.advance(60_000);
     expect(next.valid).toBe(true);
     expect(a.process.eventsOf('leading')).toHaveLength(1);
   });
 
-  it('gives the Lease up by one write after the renewal that has found the request', async () => {
+  it('releases the Lease with one write after the renewal that found the request', async () => {
     const { world, time, term } = await led();
     await time.advance(1_000);
     term.signal.addEventListener('abort', () => void term.resign());
@@ -69,7 +69,7 @@ describe('a leader that is asked to resign', () => {
     ]);
   });
 
-  it('stands back for a retry period after its work has ended', async () => {
+  it('waits for one retry period after its work has ended before it campaigns again', async () => {
     const { world, time, a } = unled();
     let resignedAt: number | undefined;
     const again = new Promise<number>((resolve) => {
@@ -101,7 +101,7 @@ describe('a leader that is asked to resign', () => {
     expect(b.election.leadership).toBeUndefined();
   });
 
-  it('that is paused honours the request when it goes on within its term, and no other', async () => {
+  it('while it is paused honors the request if it resumes within its term', async () => {
     const { world, time, a, b, term } = await contested(1_000);
     a.process.host.pause();
     ask(world);
@@ -114,7 +114,7 @@ describe('a leader that is asked to resign', () => {
     expect(b.election.leadership?.valid).toBe(true);
   });
 
-  it('ignores a request for another term, which goes with the next change of hands', async () => {
+  it('ignores a request for another term, which is removed when the term ends', async () => {
     const { world, time, a, term } = await led();
     const annotations = { 'leasehold.dev/resign': 'a_1/7', 'leasehold.dev/resign-to': 'b' };
     world.store.editByHand('controller', { annotations });
@@ -127,7 +127,7 @@ describe('a leader that is asked to resign', () => {
     expect(a.process.eventsOf('resign-requested')).toEqual([]);
   });
 
-  it('leaves nothing of the request when it dies instead', async () => {
+  it('leaves no stale request for its successor if it crashes instead', async () => {
     const { world, time, a, b } = await led();
     a.process.crash();
     ask(world, 'a');
@@ -138,8 +138,8 @@ describe('a leader that is asked to resign', () => {
   });
 });
 
-describe('work of run() whose own process ends the term', () => {
-  it('ends before the candidate leads to whom that is transferred', async () => {
+describe('when a leader ends its own term, the callback of run()', () => {
+  it('finishes before the transfer target starts leading', async () => {
     const { world, time } = new World();
     const [a, b, c] = [candidate(world, 'a'), candidate(world, 'b'), candidate(world, 'c')];
     let endedAt = Number.POSITIVE_INFINITY;
@@ -158,29 +158,32 @@ describe('work of run() whose own process ends the term', () => {
     await time.settled(transferred, 100);
   });
 
-  it.each(['itself', 'in answer to its signal'])('may ask for that %s', async (how) => {
-    const { world, time, a, b } = unled();
-    let endedAt = Number.POSITIVE_INFINITY;
-    void a.election.run(async ({ signal }) => {
-      if (how === 'itself') await a.election.resign();
-      else {
-        await new Promise<void>((stop) => {
-          signal.addEventListener('abort', () => void a.election.resign().then(stop));
-        });
-      }
-      await sleep(world, 3_000);
-      endedAt = time.now;
-    });
-    await time.advance(100);
-    const next = b.lead();
-    if (how !== 'itself') await time.settled(a.election.transfer('b'), 5_000);
-    await time.settled(next, 5_000);
-    expect(time.now).toBeGreaterThanOrEqual(endedAt);
-  });
+  it.each(['directly', 'from its abort listener'])(
+    'can call resign() %s without a deadlock',
+    async (how) => {
+      const { world, time, a, b } = unled();
+      let endedAt = Number.POSITIVE_INFINITY;
+      void a.election.run(async ({ signal }) => {
+        if (how === 'directly') await a.election.resign();
+        else {
+          await new Promise<void>((stop) => {
+            signal.addEventListener('abort', () => void a.election.resign().then(stop));
+          });
+        }
+        await sleep(world, 3_000);
+        endedAt = time.now;
+      });
+      await time.advance(100);
+      const next = b.lead();
+      if (how !== 'directly') await time.settled(a.election.transfer('b'), 5_000);
+      await time.settled(next, 5_000);
+      expect(time.now).toBeGreaterThanOrEqual(endedAt);
+    },
+  );
 });
 
-describe('a request', () => {
-  it('is for one term, and may be written by hand', async () => {
+describe('a resignation request', () => {
+  it('applies to one term, and can be written by hand', async () => {
     const { world, time, term } = await led();
     const annotations = { 'leasehold.dev/resign': 'a_1/0', 'leasehold.dev/resign-to': '' };
     world.store.editByHand('controller', { annotations });
@@ -192,8 +195,8 @@ describe('a request', () => {
   });
 });
 
-describe('whoever asks', () => {
-  /** Somebody on call, who has looked at the term that goes on. */
+describe('the resign command', () => {
+  /** The actions of an administrator who has looked up the current term. */
   async function onCall(world: World) {
     const { workshop } = world.process('op');
     const { time } = world;
@@ -206,13 +209,13 @@ describe('whoever asks', () => {
     return { find, act, next };
   }
 
-  it('is told who leads next', async () => {
+  it('reports the next leader', async () => {
     const { world, time, b, term } = await led();
     term.signal.addEventListener('abort', () => void term.resign(), { once: true });
     void b.lead();
     await time.advance(1_000);
     const { act, next } = await onCall(world);
-    // Somebody edits between the look and the write.
+    // Another client edits the Lease between the read and the write.
     world.store.editByHand('controller', { labels: { team: 'billing' } });
     const asked = await act(askToResign);
     expect(asked.kind).toBe('written');
@@ -222,7 +225,7 @@ describe('whoever asks', () => {
     });
   });
 
-  it('asks no leader but the one that was shown', async () => {
+  it('affects only the leader that was shown to the user', async () => {
     const { world, time, b, term } = await led();
     const { act } = await onCall(world);
     await time.settled(term.resign());
@@ -237,7 +240,7 @@ describe('whoever asks', () => {
   });
 
   it.each([false, true])(
-    'is told when the leader does not resign: because it is away: %s',
+    'reports a leader that does not resign, and whether it still renews (leader paused: %s)',
     async (isAway) => {
       const { world, time, a, term } = await led();
       const { act, next } = await onCall(world);
@@ -248,7 +251,7 @@ describe('whoever asks', () => {
     },
   );
 
-  it('is not told that the leader still leads when nobody can tell', async () => {
+  it('fails instead of reporting that the leader still leads if the Lease cannot be read', async () => {
     const { world, time } = await led();
     const { act, next } = await onCall(world);
     const forced = await act(forceResign);
@@ -257,7 +260,7 @@ describe('whoever asks', () => {
     expect(error).toMatchObject({ code: 'API_UNREACHABLE' });
   });
 
-  it('asks once, whatever becomes of the answer', async () => {
+  it('writes the request only once if the response is lost', async () => {
     const { world } = await led();
     const { act } = await onCall(world);
     world.injectOnce(on('op', 'replace'), { kind: 'lose-answer', after: 50 });
@@ -265,9 +268,9 @@ describe('whoever asks', () => {
     expect(world.requests.filter(on('op', 'replace'))).toHaveLength(1);
   });
 
-  it('may force a leader, which learns at its next renewal that it has lost its term', async () => {
+  it('can force a release, which the leader notices at its next renewal', async () => {
     const { world, time, a, b } = unled();
-    // Not watched by the invariants: until then two believe to lead.
+    // Bypass the invariant checks, because two processes briefly believe that they lead.
     const leading = await time.settled(a.election.acquire());
     const waiting = b.election.acquire();
     await time.advance(1_000);
@@ -280,7 +283,7 @@ describe('whoever asks', () => {
     expect(a.process.eventsOf('leadership-lost')[0]?.reason).toBe('taken');
   });
 
-  it('touches no lock, no session, and nothing of the coordinated election', async () => {
+  it('rejects locks, heartbeat Leases and coordinated elections', async () => {
     const { world, time, a } = new World();
     const { find } = await onCall(world);
     expect(await time.settled(find())).toBeUndefined();
@@ -297,22 +300,22 @@ describe('whoever asks', () => {
   });
 });
 
-/** How the API server answers for a second. */
+/** Faults that the API server shows for one second. */
 const TROUBLES: Record<string, Fault> = {
   'denies everything, as after a restart': FORBIDDEN,
-  'is busy and asks for a long pause': { kind: 'refuse', status: 429, retryAfter: 30_000 },
+  'returns 429 with a long Retry-After': { kind: 'refuse', status: 429, retryAfter: 30_000 },
   'does not accept the credentials': { kind: 'refuse', status: 401 },
   fails: { kind: 'fail', status: 503, done: false },
-  'refuses by a webhook': {
+  'rejects writes through a webhook': {
     ...FORBIDDEN,
     message: 'admission webhook "x" denied the request: starting',
   },
-  'is not reached': { kind: 'unsent' },
+  'is unreachable': { kind: 'unsent' },
 };
 
 describe('a resignation', () => {
   it.each(Object.entries(TROUBLES))(
-    'is stored soon after a second in which the API server %s',
+    'is stored soon after the API server recovers from a second in which it %s',
     async (_, fault) => {
       const { world, time, a, term } = await led();
       await time.advance(5_000);
@@ -326,7 +329,7 @@ describe('a resignation', () => {
     },
   );
 
-  it('is stored although the API server comes back shortly before the end of a short term', async () => {
+  it('is stored if the API server recovers shortly before the end of a short term', async () => {
     const times = { leaseDuration: '3s', renewDeadline: '2s', retryPeriod: '500ms' } as const;
     const { world, time, process, lead } = alone(times);
     const term = await time.settled(lead());

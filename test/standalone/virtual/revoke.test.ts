@@ -7,10 +7,10 @@ import { TTL, guardSays, on, rejection, sessionOf } from './world/helpers.ts';
 import { peek, present, tools } from './world/tools.ts';
 import { World } from './world/world.ts';
 
-/** What somebody may do to a session, which lives on. */
+/** Edits of a session that do not end it. */
 const EDITS = [{ annotations: { [VOID_ANNOTATION]: '0a-1' } }, { labels: { [ROLE_LABEL]: null } }];
 
-/** Process `a` holds these locks, and somebody on call has looked at its session. */
+/** Process `a` holds these locks, and an administrator has looked up its session. */
 async function seen(locks = ['x'], world = new World()) {
   const { time, a, b } = world;
   const [held] = await time.settled(Promise.all(locks.map((lock) => a.lock(lock).acquire())));
@@ -35,35 +35,38 @@ async function seen(locks = ['x'], world = new World()) {
 }
 
 describe('revoke', () => {
-  it.each(EDITS)('frees all of a dead process, and nothing of one with %o', async (edit) => {
-    const { world, time, a, b } = new World();
-    const other = await time.settled(b.lock('w').acquire());
-    world.store.editByHand(sessionOf(world, 'b').metadata.name, edit);
-    const { list, name, uid, observe, ...person } = await seen(['x', 'y', 'z'], world);
-    void rejection(a.lock('w').acquire());
-    const waiting = [b.lock('x').acquire(), b.lock('y').acquire()];
-    await time.advance(3_000);
-    a.crash();
-    const involved = await locksOf(list, { name, uid });
-    const numbers = involved.map(
-      ({ holds, waits }) => `${String(holds.length)}/${String(waits.length)}`,
-    );
-    expect(numbers.toSorted()).toEqual(['0/1', '1/0', '1/0', '1/0']);
-    expect(await observe()).toMatchObject({ renewed: false, session: { state: 'present' } });
-    const revoked = await person.revoke(false);
-    expect(revoked).toMatchObject({ kind: 'revoked', lease: { spec: { holderIdentity: '' } } });
-    const settled = await person.settle();
-    expect(settled.map(({ lease }) => lease.metadata.name).sort()).toEqual(['w', 'x', 'y', 'z']);
-    await time.settled(Promise.all(waiting), 100);
-    expect(world.store.peek('z')).toBeUndefined();
-    expect(world.queue('w')).toEqual([]);
-    expect(other.valid).toBe(true);
-    expect(await person.revoke(false)).toMatchObject({ kind: 'already' });
-    if (revoked.kind !== 'revoked') throw new Error(revoked.kind);
-    expect(await time.settled(bury(person.workshop, revoked.lease))).toBe(true);
-  });
+  it.each(EDITS)(
+    'frees all locks of a dead process, and none of a live session that was edited with %o',
+    async (edit) => {
+      const { world, time, a, b } = new World();
+      const other = await time.settled(b.lock('w').acquire());
+      world.store.editByHand(sessionOf(world, 'b').metadata.name, edit);
+      const { list, name, uid, observe, ...person } = await seen(['x', 'y', 'z'], world);
+      void rejection(a.lock('w').acquire());
+      const waiting = [b.lock('x').acquire(), b.lock('y').acquire()];
+      await time.advance(3_000);
+      a.crash();
+      const involved = await locksOf(list, { name, uid });
+      const numbers = involved.map(
+        ({ holds, waits }) => `${String(holds.length)}/${String(waits.length)}`,
+      );
+      expect(numbers.toSorted()).toEqual(['0/1', '1/0', '1/0', '1/0']);
+      expect(await observe()).toMatchObject({ renewed: false, session: { state: 'present' } });
+      const revoked = await person.revoke(false);
+      expect(revoked).toMatchObject({ kind: 'revoked', lease: { spec: { holderIdentity: '' } } });
+      const settled = await person.settle();
+      expect(settled.map(({ lease }) => lease.metadata.name).sort()).toEqual(['w', 'x', 'y', 'z']);
+      await time.settled(Promise.all(waiting), 100);
+      expect(world.store.peek('z')).toBeUndefined();
+      expect(world.queue('w')).toEqual([]);
+      expect(other.valid).toBe(true);
+      expect(await person.revoke(false)).toMatchObject({ kind: 'already' });
+      if (revoked.kind !== 'revoked') throw new Error(revoked.kind);
+      expect(await time.settled(bury(person.workshop, revoked.lease))).toBe(true);
+    },
+  );
 
-  it('takes the dead out of a lock first where the guard wants to see that', async () => {
+  it('empties a lock before deleting it if the guard requires that', async () => {
     const { world, a, name, ...person } = await seen(['x', 'y']);
     a.crash();
     await person.revoke(true);
@@ -76,7 +79,7 @@ describe('revoke', () => {
     expect(world.store.names()).toEqual([name]);
   });
 
-  it('waits for what the guard sees a moment later, a second and more', async () => {
+  it('retries with backoff while the guard has not seen the revocation yet', async () => {
     const { world, time, a, ...person } = await seen();
     a.crash();
     await person.revoke(true);
@@ -88,14 +91,14 @@ describe('revoke', () => {
     expect(writes.length).toBeLessThanOrEqual(6);
   });
 
-  it('is told at once to wait for what has not expired, or to have the verb for it', async () => {
+  it('fails at once with FORBIDDEN if the guard rejects revoking an unexpired session', async () => {
     const { world, time, workshop, session } = await seen();
     world.inject(({ process }) => (process === 'op' ? guardSays('held') : undefined));
     const error = await time.settled(rejection(revoke(workshop, session, true)), 100);
     expect(error).toEqual(failure('FORBIDDEN', /held.*the verb steal/));
   });
 
-  it('is noticed by a living process at its next renewal', async () => {
+  it('is noticed by a live process at its next renewal', async () => {
     const { time, a, held, ...person } = await seen();
     expect((await person.observe()).renewed).toBe(true);
     await person.revoke(true);
@@ -103,7 +106,7 @@ describe('revoke', () => {
     expect(a.eventsOf('session-lost')[0]?.reason).toBe('taken');
   });
 
-  it('stops when a session that was shown as dead renews', async () => {
+  it('does nothing if a session that was shown as dead has renewed since', async () => {
     const { time, held, ...person } = await seen();
     await time.advance(6_000);
     expect(await person.revoke(false)).toEqual({ kind: 'revived' });
@@ -111,7 +114,7 @@ describe('revoke', () => {
     expect(held?.valid).toBe(true);
   });
 
-  it('does nothing to a session that was made again, or is none', async () => {
+  it('does nothing if the session has lost its label, was deleted or was recreated', async () => {
     const { world, name, ...person } = await seen();
     const metadata = { name, labels: { [ROLE_LABEL]: 'session' } };
     world.store.editByHand(name, { labels: { [ROLE_LABEL]: null } });
@@ -124,7 +127,7 @@ describe('revoke', () => {
     expect(peek(world, name).spec?.holderIdentity).toBe('somebody');
   });
 
-  it('counts a lost answer as done when the session is blank', async () => {
+  it('reports success after a lost response if the session is revoked', async () => {
     const { world, ...person } = await seen();
     world.injectOnce(on('op', 'replace'), { kind: 'lose-answer', after: 50 });
     expect(await person.revoke(true)).toMatchObject({ kind: 'revoked' });

@@ -3,8 +3,8 @@ import { candidate, candidateOf } from './world/candidates.ts';
 import { FAULTS, must, on } from './world/helpers.ts';
 import { SupervisedWorld } from './world/supervised.ts';
 
-describe('a leader that dies under a supervisor', () => {
-  it('announces its term until that has ended', async () => {
+describe('a supervised leader', () => {
+  it('announces its term until the term ends', async () => {
     const { a, notebook, time } = new SupervisedWorld();
     const term = await time.settled(candidateOf(a).lead());
     expect([...notebook.terms.values()]).toMatchObject([
@@ -14,7 +14,7 @@ describe('a leader that dies under a supervisor', () => {
     expect(notebook.terms.size).toBe(0);
   });
 
-  it('announces no term that it did not win', async () => {
+  it('does not announce a term that it did not win', async () => {
     const { world, time } = new SupervisedWorld();
     const b = candidate(world, 'b');
     const [first, second] = [candidateOf(world.a).lead(), b.lead()];
@@ -25,18 +25,21 @@ describe('a leader that dies under a supervisor', () => {
     expect(world.notebook.terms.size).toBe(winner.identity === 'a_1' ? 0 : 1);
   });
 
-  it.each([0, 1])('is followed at once, %i changes behind', async (lag) => {
-    const { world, time } = new SupervisedWorld();
-    const first = await time.settled(candidateOf(world.a).lead());
-    const waiting = candidate(world, 'b').lead();
-    await time.advance(1_000);
-    world.cacheLag = lag;
-    expect(await time.settled(world.dieLeading())).toEqual([true]);
-    const next = await time.settled(waiting, 10);
-    expect(next.fence).toBeGreaterThan(first.fence);
-  });
+  it.each([0, 1])(
+    'is replaced at once when it dies, with the watch cache %i changes behind',
+    async (lag) => {
+      const { world, time } = new SupervisedWorld();
+      const first = await time.settled(candidateOf(world.a).lead());
+      const waiting = candidate(world, 'b').lead();
+      await time.advance(1_000);
+      world.cacheLag = lag;
+      expect(await time.settled(world.dieLeading())).toEqual([true]);
+      const next = await time.settled(waiting, 10);
+      expect(next.fence).toBeGreaterThan(first.fence);
+    },
+  );
 
-  it('is followed at once though its first request was still on its way', async () => {
+  it('has its Lease released even if its CREATE was still in flight when it died', async () => {
     const { world, time } = new SupervisedWorld();
     world.injectEach(on('a', 'create'), { kind: 'late', after: 1_000, lands: 60 });
     void candidateOf(world.a).lead();
@@ -46,13 +49,13 @@ describe('a leader that dies under a supervisor', () => {
     expect(must(world.store.peek('controller')).spec?.holderIdentity).toBe('');
   });
 
-  it('is followed at once though a later request of it was announced, which lost', async () => {
+  it('is replaced at once when it dies, even if it announced a second CREATE that conflicted', async () => {
     const { world, time } = new SupervisedWorld();
     let creates = 0;
     world.inject(({ process, verb }) => {
       if (process !== 'a' || verb !== 'create') return;
       creates += 1;
-      // The first lands while the second is on its way.
+      // The first CREATE is stored while the second is in flight.
       if (creates === 1) return { kind: 'late', after: 1_000, lands: 1_200 };
       return { kind: 'slow', there: 500, back: 500 };
     });
@@ -65,7 +68,7 @@ describe('a leader that dies under a supervisor', () => {
     expect(next.fence).toBeGreaterThan(first.fence);
   });
 
-  it('leaves the Lease to whoever has it, under the same name too', async () => {
+  it('does not have a later term released when it dies, even one with the same identity', async () => {
     const { world, time } = new SupervisedWorld();
     await time.settled(candidateOf(world.a).lead());
     const lease = must(world.store.peek('controller'));
@@ -78,16 +81,19 @@ describe('a leader that dies under a supervisor', () => {
     });
   });
 
-  it.each(FAULTS)('is followed whatever becomes of a request: %o', async (fault) => {
-    for (const verb of ['get', 'replace'] as const) {
-      const { world, time } = new SupervisedWorld();
-      world.notebook.hasRoom = verb !== 'get';
-      await time.settled(candidateOf(world.a).lead());
-      const waiting = candidate(world, 'b').lead();
-      await time.advance(1_000);
-      world.injectOnce(on('supervisor', verb), fault);
-      await time.settled(world.dieLeading(), 5_000);
-      await time.settled(waiting, 10);
-    }
-  });
+  it.each(FAULTS)(
+    'is replaced when it dies, even if a request of the supervisor has the fault %o',
+    async (fault) => {
+      for (const verb of ['get', 'replace'] as const) {
+        const { world, time } = new SupervisedWorld();
+        world.notebook.hasRoom = verb !== 'get';
+        await time.settled(candidateOf(world.a).lead());
+        const waiting = candidate(world, 'b').lead();
+        await time.advance(1_000);
+        world.injectOnce(on('supervisor', verb), fault);
+        await time.settled(world.dieLeading(), 5_000);
+        await time.settled(waiting, 10);
+      }
+    },
+  );
 });

@@ -3,8 +3,8 @@ import { FAULTS, on, rejection, sessionOf, sessionsIn } from './world/helpers.ts
 import { contended, locked } from './world/locked.ts';
 import { SupervisedWorld } from './world/supervised.ts';
 
-describe('what a process announces', () => {
-  it('is its session and each attempt until that has left its lock, and in the end nothing', async () => {
+describe('a supervised process', () => {
+  it('announces its session and each attempt until they end', async () => {
     const { a, notebook, time, held } = await locked({ world: new SupervisedWorld() });
     expect(notebook.read()).toMatchObject([{ ttl: 15, attempts: [{ lock: 'x' }] }]);
     await time.settled(held.release());
@@ -16,7 +16,7 @@ describe('what a process announces', () => {
 });
 
 describe('a process that dies under a supervisor', () => {
-  it('passes its locks on without any ttl, and leaves nothing behind', async () => {
+  it('has its locks handed over without waiting for the TTL, and leaves no Leases behind', async () => {
     const { world, time, a, b, held: first } = await locked({ world: new SupervisedWorld() });
     await time.settled(a.acquire('y'));
     const waiting = b.acquire('x');
@@ -28,7 +28,7 @@ describe('a process that dies under a supervisor', () => {
     expect(sessionsIn(world)).toEqual([sessionOf(world, 'b').metadata.name]);
   });
 
-  it('passes a lock on by one request, as it has last seen who waits', async () => {
+  it('has a lock handed over with one request, using its last copy of the record', async () => {
     const { world, time } = await locked({ world: new SupervisedWorld() });
     await time.advance(1_500);
     const waiting = world.process('b').acquire('x');
@@ -43,7 +43,7 @@ describe('a process that dies under a supervisor', () => {
     ]);
   });
 
-  it('passes it on to whoever came in the last moment, too', async () => {
+  it('has its lock handed over to a waiter that joined just before the death', async () => {
     const { world, time } = await locked({ world: new SupervisedWorld() });
     await time.advance(2_000);
     const waiting = world.process('b').acquire('x');
@@ -52,7 +52,7 @@ describe('a process that dies under a supervisor', () => {
     await time.settled(waiting, 5);
   });
 
-  it('leaves a lock alone that was taken from it, and is another one now', async () => {
+  it('does not affect a lock that was deleted and then acquired by another process', async () => {
     const { world, time, a } = await locked({ world: new SupervisedWorld() });
     await time.advance(1_500);
     a.crash();
@@ -64,15 +64,18 @@ describe('a process that dies under a supervisor', () => {
     expect(world.holders('x')).toHaveLength(1);
   });
 
-  it.each([1, 2, 3])('is reclaimed where the cache is %i changes behind', async (lag) => {
-    const { world, time, waiting } = await contended(50, { world: new SupervisedWorld() });
-    world.cacheLag = lag;
-    expect(await time.settled(world.die())).toEqual([{ locks: 1, passedOn: 1 }]);
-    await time.settled(waiting, 5);
-    expect(sessionsIn(world)).toEqual([sessionOf(world, 'b').metadata.name]);
-  });
+  it.each([1, 2, 3])(
+    'has its lock reclaimed when the watch cache is %i changes behind',
+    async (lag) => {
+      const { world, time, waiting } = await contended(50, { world: new SupervisedWorld() });
+      world.cacheLag = lag;
+      expect(await time.settled(world.die())).toEqual([{ locks: 1, passedOn: 1 }]);
+      await time.settled(waiting, 5);
+      expect(sessionsIn(world)).toEqual([sessionOf(world, 'b').metadata.name]);
+    },
+  );
 
-  it('keeps its hands off what it no longer holds, where the cache is behind', async () => {
+  it('does not affect a lock that it had released, even if the watch cache is stale', async () => {
     const { world, time, held, waiting } = await contended(50, { world: new SupervisedWorld() });
     world.cacheLag = 1;
     void held.release();
@@ -84,7 +87,7 @@ describe('a process that dies under a supervisor', () => {
     expect(world.holders('x')).toHaveLength(1);
   });
 
-  it('is out of the queue, and the holder is left alone', async () => {
+  it('is removed from the queue without affecting the holder', async () => {
     const { world, time, b } = new SupervisedWorld();
     const held = await time.settled(b.acquire('x'));
     void world.a.acquire('x');
@@ -96,19 +99,22 @@ describe('a process that dies under a supervisor', () => {
     expect(world.holders('x')).toHaveLength(1);
   });
 
-  it.each(FAULTS)('is revoked whatever becomes of a request: %o', async (fault) => {
-    for (const verb of ['patch', 'get', 'replace'] as const) {
-      const { world, time, waiting } = await contended(50, { world: new SupervisedWorld() });
-      world.injectOnce(on('supervisor', verb), fault);
-      await time.settled(world.die());
-      await time.settled(waiting, 100);
-      // Deleted; or blank, where the waiter was faster, so that the attempt was not found.
-      const left = sessionsIn(world).filter((name) => name.startsWith('a-'));
-      for (const name of left) expect(world.store.peek(name)?.spec?.holderIdentity).toBe('');
-    }
-  });
+  it.each(FAULTS)(
+    'is revoked even if a request of the supervisor has the fault %o',
+    async (fault) => {
+      for (const verb of ['patch', 'get', 'replace'] as const) {
+        const { world, time, waiting } = await contended(50, { world: new SupervisedWorld() });
+        world.injectOnce(on('supervisor', verb), fault);
+        await time.settled(world.die());
+        await time.settled(waiting, 100);
+        // The session is deleted, unless the waiter settled first: then the attempt was not found, and it stays revoked.
+        const left = sessionsIn(world).filter((name) => name.startsWith('a-'));
+        for (const name of left) expect(world.store.peek(name)?.spec?.holderIdentity).toBe('');
+      }
+    },
+  );
 
-  it('cannot renew any more by a request that was on its way', async () => {
+  it('cannot be revived by a renewal that was in flight', async () => {
     const { world, time } = await locked({ world: new SupervisedWorld() });
     world.injectOnce(on('a', 'replace'), { kind: 'slow', there: 2_000, back: 1 });
     await time.runUntil(
@@ -122,7 +128,7 @@ describe('a process that dies under a supervisor', () => {
     expect(world.store.names()).toEqual([]);
   });
 
-  it('has a CREATE on its way that lands at once: it is looked for again', async () => {
+  it('has a lock from an in-flight CREATE found and removed by the second read', async () => {
     const { world, time, a } = new SupervisedWorld();
     await time.settled(a.acquire('y'));
     world.injectOnce(on('a', 'create', 'x'), { kind: 'slow', there: 30, back: 1 });
@@ -133,7 +139,7 @@ describe('a process that dies under a supervisor', () => {
   });
 
   it.each(['create', 'patch'] as const)(
-    'has a %s on its way that lands late: it names a blank session, and costs no ttl',
+    'keeps a revoked session, so that a late %s request does not block the lock for a TTL',
     async (verb) => {
       const { world, time, a, b, c } = new SupervisedWorld();
       await time.settled(a.acquire('y'));
@@ -143,7 +149,7 @@ describe('a process that dies under a supervisor', () => {
       await time.runUntil(() => world.requests.some(on('a', verb, 'x')), 1_000, 'on its way');
       await time.settled(world.die());
       await time.advance(5_000);
-      // Nobody waits for it, so it stays until somebody does.
+      // The late entry stays until a waiter removes it.
       expect([...world.holders('x'), ...world.queue('x')].some((id) => id.endsWith('-2'))).toBe(
         true,
       );
@@ -153,20 +159,23 @@ describe('a process that dies under a supervisor', () => {
     },
   );
 
-  it.each([true, false])('whose session is gone already, made anew: %s', async (anew) => {
-    const { world, time } = await locked({ world: new SupervisedWorld() });
-    const session = sessionOf(world, 'a');
-    world.store.removeByHand(session.metadata.name);
-    const { uid: _, resourceVersion: __, ...metadata } = session.metadata;
-    if (anew) world.store.create({ ...session, metadata });
-    expect(await time.settled(world.die())).toEqual([{ locks: 1, passedOn: 0 }]);
-    expect(world.store.peek('x')).toBeUndefined();
-    expect(world.store.peek(session.metadata.name)?.spec?.holderIdentity).toBe(
-      anew ? 'a' : undefined,
-    );
-  });
+  it.each([true, false])(
+    'has its lock freed even if its session was deleted (recreated: %s)',
+    async (anew) => {
+      const { world, time } = await locked({ world: new SupervisedWorld() });
+      const session = sessionOf(world, 'a');
+      world.store.removeByHand(session.metadata.name);
+      const { uid: _, resourceVersion: __, ...metadata } = session.metadata;
+      if (anew) world.store.create({ ...session, metadata });
+      expect(await time.settled(world.die())).toEqual([{ locks: 1, passedOn: 0 }]);
+      expect(world.store.peek('x')).toBeUndefined();
+      expect(world.store.peek(session.metadata.name)?.spec?.holderIdentity).toBe(
+        anew ? 'a' : undefined,
+      );
+    },
+  );
 
-  it('is left to its ttl when the API server stays away', async () => {
+  it('loses its lock by TTL expiry if the supervisor cannot reach the API server', async () => {
     const { world, time, waiting } = await contended(50, { world: new SupervisedWorld() });
     const stop = world.injectEach(on('supervisor'), { kind: 'unsent' });
     const dying = rejection(world.die());

@@ -205,7 +205,7 @@ export class GarbageCollector implements Controller<Context['namespaces']> {
       else if (!isReclaimed && silentMs > 2 * ttl) await this.#collectSilent(lastSweep);
       else this.#silent.delete(sessionKey(session));
     } catch (error) {
-      this.#context.report({ type: 'failed', what: `tidy up session ${session.name}`, error });
+      this.#context.report({ type: 'failed', what: `clean up session ${session.name}`, error });
     }
     if (blank) return 'blank';
     return silentMs > ttl ? 'silent' : 'live';

@@ -95,7 +95,7 @@ export class LeaderLabelController implements Controller<string> {
         deleted: (election) => elections.delete(election),
         interrupted: (failure) => {
           const error = listError(failure, { namespace }, ['list', 'watch']);
-          report({ type: 'failed', what: 'follow elections', error });
+          report({ type: 'failed', what: 'watch elections', error });
         },
       },
     );

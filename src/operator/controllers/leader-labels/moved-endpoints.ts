@@ -68,7 +68,7 @@ function endpointsOf(item: Listable): readonly Endpoint[] {
   if (Array.isArray(found) && found.every((one) => typeof one === 'object' && one !== null)) {
     return found as Endpoint[];
   }
-  throw new Error('the endpoints of a slice are no list');
+  throw new Error('the endpoints of a slice are not a list');
 }
 
 /** The API defines an unknown condition as true. */

@@ -4,7 +4,7 @@ export const operator: Rules = {
   'operator-believes-a-guess': {
     rule: "the kubelet reports the end of the session's container / All conditions",
     without:
-      'A kubelet reports the end of a container that it has lost sight of, while the process runs.',
+      'A kubelet reports the termination of a container that it has lost track of, while the process still runs.',
     file: 'src/operator/cache/observed-pod.ts',
     find: '|| !isObservedExit(terminated)',
     replace: '',
@@ -63,7 +63,8 @@ export const operator: Rules = {
   },
   'operator-does-not-wait': {
     rule: 'If the operator did not hear the end when it was reported, it also needs a silence of ttl/3 + ttl/10',
-    without: 'The operator learns late of an old end, and gives a living process no time to renew.',
+    without:
+      'The operator sees an old termination late, and gives a live process no time to renew.',
     file: 'src/operator/proofs/death.ts',
     find: 'left < 0',
     replace: 'left < Infinity',
@@ -89,7 +90,7 @@ export const operator: Rules = {
   'operator-takes-the-unlisted-for-missing': {
     rule: 'dead one TTL after a read has shown that',
     without:
-      'Somebody removes the label of a session, so a list by labels does not show it. Others get its locks while it holds them.',
+      'A session loses its label, so a LIST by label omits it. Other processes get its locks while it still holds them.',
     file: 'src/operator/controllers/garbage-collection/missing-sessions.ts',
     find: 'if (isMissing(read))',
     replace: "if (read.kind === 'done' || isMissing(read))",
@@ -107,7 +108,7 @@ export const operator: Rules = {
   'operator-takes-a-name-for-a-process': {
     rule: 'The operator releases the Lease of a leader that has ended',
     without:
-      'The next process in a Pod has the same name. It goes on with the term, and the operator releases its Lease.',
+      'The next process in a Pod has the same name. It continues the term, and the operator releases its Lease.',
     file: 'src/operator/proofs/holder-identity.ts',
     find: "named.unique !== '' && !isOfPod",
     replace: "named.unique === '' || !isOfPod",

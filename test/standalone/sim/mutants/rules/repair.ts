@@ -47,7 +47,7 @@ export const repair: Rules = {
   'grant-is-not-looked-at': {
     rule: 'A holder that watches the lock notices at once',
     without:
-      'Somebody takes the lock by force before the holder knows that it has it. Two hold it until the next event.',
+      'The lock is released by force before the holder has seen its grant. Two processes hold it until the next event.',
     file: 'src/primitives/lock/holder-entry.ts',
     find: 'soon(this.#look);',
     replace: '',
@@ -56,7 +56,7 @@ export const repair: Rules = {
   'holder-ignores-record': {
     rule: 'A holder that watches the lock notices at once',
     without:
-      'Somebody deletes the lock or releases it by force, and the holder goes on until it releases.',
+      'The lock is deleted or released by force, and the holder keeps working until its own release.',
     file: 'src/primitives/lock/holder-entry.ts',
     find: 'if (view.version >= this.#seenInVersion) this.#lose(REMOVED);',
     replace: 'if (true) return;',
@@ -64,7 +64,7 @@ export const repair: Rules = {
   },
   'force-does-not-tell': {
     rule: 'others learn it by a challenge at their next renewal',
-    without: 'A holder that does not watch its lock goes on until it releases.',
+    without: 'A holder that does not watch its lock keeps working until its own release.',
     file: 'src/admin/repair/release-by-force.ts',
     find: '[CHALLENGE_ANNOTATION]: holder.id',
     replace: "[CHALLENGE_ANNOTATION]: ''",

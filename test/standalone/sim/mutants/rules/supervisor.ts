@@ -39,7 +39,7 @@ export const supervisor: Rules = {
   'supervisor-does-not-look-again': {
     rule: 'looks again in etcd, 100 ms later, for attempts that it has not found',
     without:
-      'A CREATE that arrives at the moment of the death holds the lock until a waiter finds the blank session.',
+      'A CREATE that arrives at the moment of the death holds the lock until a waiter finds the revoked session.',
     file: 'src/supervisor/reclaim.ts',
     find: 'missed.length > 0',
     replace: 'false',
@@ -57,7 +57,7 @@ export const supervisor: Rules = {
   'supervisor-gives-up-any-term': {
     rule: "It also releases the child's term of an election, by `holderIdentity` and `acquireTime`",
     without:
-      'If another leader has taken the Lease meanwhile, the supervisor blanks it, and a third one leads beside that leader.',
+      'If another leader has taken the Lease meanwhile, the supervisor releases it, and a third candidate leads at the same time.',
     file: 'src/supervisor/reclaim.ts',
     find: 'spec?.holderIdentity === identity && spec.acquireTime === acquireTime',
     replace: 'Boolean(spec?.holderIdentity)',
