@@ -15,7 +15,7 @@ import {
   time,
   statusStoredAt,
   verdictAt,
-} from './operator-given.ts';
+} from './operator-fixtures.ts';
 
 const TWO = 'containerd://two';
 const alive = { state: running('10:00:00') };

@@ -13,7 +13,7 @@ import {
   released,
   revoked,
   settled,
-} from './operator-telling-given.ts';
+} from './operator-report-fixtures.ts';
 
 describe('EventWriter', () => {
   interface Body {

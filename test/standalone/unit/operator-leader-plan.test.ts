@@ -8,7 +8,7 @@ import {
   type LabeledElection,
 } from '../../../src/operator/controllers/leader-labels/leader-label-controller.ts';
 import type { ObservedPod } from '../../../src/operator/cache/observed-pod.ts';
-import { known, pod as podOf } from './operator-given.ts';
+import { known, pod as podOf } from './operator-fixtures.ts';
 
 function pod(name: string, label?: string, isOurs = true): ObservedPod {
   const manager = isOurs ? 'leasehold-operator' : 'kubectl';

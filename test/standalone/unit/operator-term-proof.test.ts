@@ -19,7 +19,7 @@ import {
   time,
   statusStoredAt,
   verdictOnLeader,
-} from './operator-given.ts';
+} from './operator-fixtures.ts';
 import { failure } from './reported.ts';
 
 const alive = { state: running('10:00:00') };

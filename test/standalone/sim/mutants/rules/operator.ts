@@ -94,7 +94,7 @@ export const operator: Rules = {
     file: 'src/operator/controllers/garbage-collection/missing-sessions.ts',
     find: 'if (isMissing(read))',
     replace: "if (read.kind === 'done' || isMissing(read))",
-    shownBy: { test: 'test/standalone/unit/operator-housekeeping.test.ts' },
+    shownBy: { test: 'test/standalone/unit/operator-garbage-collector.test.ts' },
   },
   'operator-takes-the-unlisted-for-dead': {
     rule: 'A Pod that is missing, not ready or being deleted may still run',

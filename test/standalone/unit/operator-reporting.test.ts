@@ -21,7 +21,7 @@ import {
   released,
   revoked,
   settled,
-} from './operator-telling-given.ts';
+} from './operator-report-fixtures.ts';
 import { failure, notingLogger } from './told.ts';
 
 describe("the operator's metrics", () => {
