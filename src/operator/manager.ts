@@ -89,7 +89,7 @@ export class Operator {
     const informers = this.watch(stopInformers.signal);
     // After an unexpected error in an informer, shut down cleanly so that another replica takes over.
     informers.catch(() => informersFailed.abort());
-    const lead = async (term: { signal: AbortSignal }): Promise<void> => {
+    const runTerm = async (term: { signal: AbortSignal }): Promise<void> => {
       onLeadership(true);
       try {
         await this.lead(term.signal);
@@ -98,7 +98,7 @@ export class Operator {
       }
     };
     try {
-      await election.run(lead, { signal: AbortSignal.any([signal, informersFailed.signal]) });
+      await election.run(runTerm, { signal: AbortSignal.any([signal, informersFailed.signal]) });
     } finally {
       stopInformers.abort();
     }

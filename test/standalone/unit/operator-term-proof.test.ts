@@ -20,7 +20,7 @@ import {
   statusStoredAt,
   verdictOnLeader,
 } from './operator-fixtures.ts';
-import { failure } from './reported.ts';
+import { failure } from './told.ts';
 
 const alive = { state: running('10:00:00') };
 
