@@ -1,14 +1,14 @@
 import { beforeEach, expect, it } from 'vitest';
 import { leaseApi } from '../../../src/kube/lease/lease-api.ts';
 import {
-  LockIndex,
-  indexedLock,
-  type IndexedLock,
+  LockStore,
+  cachedLock,
+  type CachedLock,
   type SessionRef,
-} from '../../../src/operator/lock-index.ts';
-import { MissingSessions } from '../../../src/operator/missing-sessions.ts';
-import type { Report } from '../../../src/operator/report.ts';
-import { Settler } from '../../../src/operator/settler.ts';
+} from '../../../src/operator/cache/lock-store.ts';
+import { MissingSessions } from '../../../src/operator/controllers/garbage-collection/missing-sessions.ts';
+import type { Report } from '../../../src/operator/events/report.ts';
+import { Settler } from '../../../src/operator/controllers/locks/settler.ts';
 import { DirectRequests } from '../../../src/testing/virtual/direct-requests.ts';
 import { Host } from '../../../src/testing/virtual/host.ts';
 import { unknown } from '../sim/world/answers.ts';
@@ -21,7 +21,7 @@ let world: OperatorWorld;
 let requests: DirectRequests;
 let settler: Settler;
 let missing: MissingSessions;
-let lock: IndexedLock;
+let lock: CachedLock;
 let reports: Report[];
 
 /** The lock `invoices`, which `a` holds; `b` is next, and then `c`. */
@@ -32,9 +32,14 @@ beforeEach(async () => {
   requests = new DirectRequests(world.handler, clock, token);
   const apiOf = (namespace: string): ReturnType<typeof leaseApi> =>
     leaseApi(requests, namespace, 5_000);
-  const index = new LockIndex();
+  const lockStore = new LockStore();
   reports = [];
-  settler = new Settler({ apiOf, clock, index, report: (report) => reports.push(report) });
+  settler = new Settler({
+    apiOf,
+    clock,
+    lockStore,
+    report: (report) => reports.push(report),
+  });
   missing = new MissingSessions({ apiOf, clock, settler });
   const annotations = {
     'holder.leasehold.dev/a-1': entry('a'),
@@ -43,16 +48,16 @@ beforeEach(async () => {
   };
   await world.createLock('invoices', annotations, { holderIdentity: 'a' });
   const lease = world.lease('invoices');
-  const indexed = lease && indexedLock(lease);
+  const indexed = lease && cachedLock(lease);
   if (!indexed) throw new Error('no lock');
   lock = indexed;
-  index.written(lock);
+  lockStore.update(lock);
 });
 
 const entries = (): string[] =>
   Object.keys(world.lease('invoices')?.metadata.annotations ?? {}).sort();
 
-/** Does this while the next write is under way. */
+/** Calls `act` just before the next PUT is sent. */
 function duringNextWrite(act: () => void): void {
   let isDone = false;
   intercept(requests, (request, send) => {
@@ -68,32 +73,32 @@ it.each([
   [
     'dies',
     () => {
-      settler.isDead(session('b'), undefined);
+      settler.markDead(session('b'), undefined);
       return settler.settleLocksOf(session('b'));
     },
   ],
   ['is found missing', () => settler.drop(lock, ['b-1'])],
-])('settles once more for whoever %s while it grants him the lock', async (_, settleAgain) => {
+])('settles again if a waiter %s while the lock is being granted to it', async (_, settleAgain) => {
   let second: Promise<boolean> | undefined;
   duringNextWrite(() => {
     second = settleAgain();
   });
-  settler.isDead(session('a'), undefined);
+  settler.markDead(session('a'), undefined);
   await world.time.settled(settler.settleLocksOf(session('a')));
   expect(await world.time.settled(second ?? Promise.resolve(false))).toBe(true);
   expect(entries()).toEqual(['holder.leasehold.dev/c-1']);
 });
 
-it('drops what is missing in one lock from no other one, where somebody may have its id', async () => {
+it('removes a missing entry only from its own lock, even if another lock has an entry with the same ID', async () => {
   const { annotations = {} } = world.lease('invoices')?.metadata ?? {};
   await world.createLease({ metadata: { name: 'forged', annotations } });
-  settler.isDead(session('c'), undefined);
+  settler.markDead(session('c'), undefined);
   const dropping = settler.drop({ ...lock, name: 'forged' }, ['a-1']);
   await world.time.settled(Promise.all([dropping, settler.settleLocksOf(session('c'))]));
   expect(entries()).toEqual(['holder.leasehold.dev/a-1', 'queue.leasehold.dev/b-1']);
 });
 
-it('drops what reads have missed for its ttl and lock-delay, and tries again what it could not write', async () => {
+it('removes an entry whose session has been missing for its TTL plus lock-delay, and retries a failed write', async () => {
   const send = requests.request.bind(requests);
   const held = { ...lock, holders: lock.holders.map((one) => ({ ...one, lockDelay: 10 })) };
   const sweep = async (...answered: string[]): Promise<string[]> => {
@@ -111,13 +116,13 @@ it('drops what reads have missed for its ttl and lock-delay, and tries again wha
   expect(await sweep(...all)).toEqual(['holder.leasehold.dev/b-1', 'queue.leasehold.dev/c-1']);
 });
 
-it('leaves a session its locks until it is revoked, but not its places in queues', async () => {
-  for (const name of ['a', 'b']) settler.isDying(session(name), undefined);
+it('removes a dying session from queues, but keeps its locks until it is revoked', async () => {
+  for (const name of ['a', 'b']) settler.markDying(session(name), undefined);
   await world.time.settled(settler.settleLocksOf(session('a')));
   expect(entries()).toEqual(['holder.leasehold.dev/a-1', 'queue.leasehold.dev/c-1']);
 });
 
-it('leaves a session what it has that lives again, as after a restore of etcd', async () => {
+it('forgets a death after an hour, so a session revived by an etcd restore keeps its locks', async () => {
   const create = (name: string, holderIdentity: string): Promise<unknown> =>
     world.createLease({
       metadata: { name, labels: { 'leasehold.dev/role': 'session' } },
@@ -127,7 +132,7 @@ it('leaves a session what it has that lives again, as after a restore of etcd', 
   await create('blank', '');
   const uidOf = (name: string): string => world.lease(name)?.metadata.uid ?? '';
   for (const name of ['lives', 'blank']) {
-    settler.isDead({ namespace: 'default', name, uid: uidOf(name) }, undefined);
+    settler.markDead({ namespace: 'default', name, uid: uidOf(name) }, undefined);
   }
   await world.time.advance(3_600_000);
   const held = (name: string): string =>
@@ -143,8 +148,8 @@ it('leaves a session what it has that lives again, as after a restore of etcd', 
   });
   await world.time.settled(settler.settle(lock));
   expect(entries()).toContain('holder.leasehold.dev/lives-1');
-  // A sweep finds the blank one again.
-  settler.isDead({ namespace: 'default', name: 'blank', uid: uidOf('blank') }, undefined);
+  // Simulate a sweep that finds the revoked session again.
+  settler.markDead({ namespace: 'default', name: 'blank', uid: uidOf('blank') }, undefined);
   await world.time.settled(settler.settle(lock));
   expect(entries()).toEqual([
     'holder.leasehold.dev/lives-1',
@@ -156,11 +161,11 @@ it('leaves a session what it has that lives again, as after a restore of etcd', 
   );
 });
 
-it('leaves a holder with a lock-delay in until that is over', async () => {
+it('keeps a dead holder in the lock until its lock-delay has passed', async () => {
   await world.patchLease('invoices', {
     metadata: { annotations: { 'holder.leasehold.dev/a-1': entry('a', { delay: 30 }) } },
   });
-  settler.isDead(session('a'), undefined);
+  settler.markDead(session('a'), undefined);
   await world.time.settled(settler.settleLocksOf(session('a')));
   await world.time.advance(29_000);
   await world.time.settled(settler.settleLocksOf(session('a')));
@@ -170,16 +175,16 @@ it('leaves a holder with a lock-delay in until that is over', async () => {
   expect(entries()).toEqual(['holder.leasehold.dev/b-1', 'queue.leasehold.dev/c-1']);
 });
 
-it('leaves alone what a newer version wrote, and does not tell of it', async () => {
+it('neither removes nor reports an entry of a newer format version', async () => {
   const newer = entry('a', { v: 2 });
   await world.patchLease('invoices', {
     metadata: { annotations: { 'holder.leasehold.dev/a-1': newer } },
   });
-  settler.isDead(session('a'), undefined);
+  settler.markDead(session('a'), undefined);
   await world.time.settled(settler.settleLocksOf(session('a')));
   expect(entries()).toContain('holder.leasehold.dev/a-1');
   expect(reports).toEqual([]);
   const lease = world.lease('invoices');
-  const now = lease && indexedLock(lease);
-  expect(now && settler.concerns(now)).toBe(false);
+  const now = lease && cachedLock(lease);
+  expect(now && settler.needsSettling(now)).toBe(false);
 });

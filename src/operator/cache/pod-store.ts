@@ -1,0 +1,145 @@
+import { parseVersion } from '../../protocol/lease.ts';
+import type { KnownPods } from '../proofs/holder-identity.ts';
+import { withReportTimes, type ObservedPod } from './observed-pod.ts';
+import { Store } from './store.ts';
+
+/**
+ * How many terminated, and how many possibly running, deleted Pods to remember. The next leader may need them as
+ * evidence.
+ */
+const MAX_DELETED_PODS = 1_000;
+/**
+ * How many older deleted Pods to remember by name only. Their processes may still hold Leases, which the operator must
+ * not release.
+ */
+const MAX_DELETED_NAMES = 10_000;
+
+/** The cached Pods, and the last known state of deleted Pods. */
+export class PodStore extends Store<ObservedPod> {
+  readonly #terminated = new Map<string, ObservedPod>();
+  /** Deleted Pods whose processes may still run, as not all of their containers are known to have ended. */
+  readonly #maybeRunning = new Map<string, ObservedPod>();
+  /** Pods evicted from {@link #maybeRunning}, without their containers. Only the oldest Pod of each name is kept. */
+  readonly #names = new Map<string, ObservedPod>();
+
+  constructor() {
+    super(({ uid }) => uid);
+    this.subscribe((before, after) => {
+      if (!after && before) this.#remember(before);
+    });
+  }
+
+  /** Calls the listener whenever a Pod reports a new container termination, until the signal aborts. */
+  onTermination(listener: (pod: ObservedPod) => void, signal: AbortSignal): void {
+    this.subscribe((before, after) => {
+      const known = terminatedContainerIds(before);
+      if (after && terminatedContainerIds(after).some((end) => !known.includes(end)))
+        listener(after);
+    }, signal);
+  }
+
+  /** Returns the current state of the Pod, or its last state if it was deleted. */
+  find(uid: string): ObservedPod | undefined {
+    return this.get(uid) ?? this.#terminated.get(uid) ?? this.#maybeRunning.get(uid);
+  }
+
+  /** Returns the namespaces that have a Pod with a terminated container. */
+  namespacesWithTerminations(): Set<string> {
+    const pods = [...this.all(), ...this.#terminated.values(), ...this.#maybeRunning.values()];
+    const ended = pods.filter((pod) => terminatedContainerIds(pod).length > 0);
+    return new Set(ended.map(({ namespace }) => namespace));
+  }
+
+  /**
+   * Returns the data needed to map a holder identity to its Pod.
+   *
+   * @param listed - a fresh LIST of the namespace's Pods, for callers that cannot accept a stale cache
+   */
+  known(namespace: string, listed?: readonly ObservedPod[]): KnownPods {
+    const isWithin = (pod: ObservedPod): boolean => pod.namespace === namespace;
+    const watched = [...this.all()];
+    const present = listed
+      ? listed.map((pod) => withReportTimes(pod, this.find(pod.uid), false))
+      : watched.filter(isWithin);
+    const uids = new Set(present.map(({ uid }) => uid));
+    const deletedPods = [this.#terminated, this.#maybeRunning, this.#names].flatMap((pods) => [
+      ...pods.values(),
+    ]);
+    const gone = [...watched, ...deletedPods].filter((pod) => isWithin(pod) && !uids.has(pod.uid));
+    return {
+      pods: [...present, ...gone],
+      elsewhere: watched.filter((pod) => !isWithin(pod)),
+      isPresent: (uid) => uids.has(uid),
+      nodes: new Set([...watched, ...present].map(({ node }) => node)),
+    };
+  }
+
+  /** Finds a Pod by name. This is a linear search, so call it rarely. */
+  findByName(namespace: string, name: string): ObservedPod | undefined {
+    for (const pod of this.all()) {
+      if (pod.name === name && pod.namespace === namespace) return pod;
+    }
+    return undefined;
+  }
+
+  override update(pod: ObservedPod, isAfterGap = false): void {
+    super.update(withReportTimes(pod, this.get(pod.uid), !isAfterGap), isAfterGap);
+  }
+
+  /** Caches the response to a write, unless the watch has already delivered a newer state. */
+  updateFromResponse(pod: ObservedPod): void {
+    const known = this.get(pod.uid);
+    if (known && parseVersion(known.resourceVersion) < parseVersion(pod.resourceVersion)) {
+      this.update(pod, true);
+    }
+  }
+
+  /** @param last - the Pod's final state, which may be the first to report a termination */
+  override delete(last: ObservedPod): void {
+    this.update(last, true);
+    super.delete(last);
+  }
+
+  #remember(pod: ObservedPod): void {
+    if (!mayLive(pod)) remember(this.#terminated, pod.uid, pod, MAX_DELETED_PODS);
+    // A Pod that was never scheduled has never run.
+    else if (pod.node !== '') this.#rememberMaybeRunning(pod);
+  }
+
+  #rememberMaybeRunning(pod: ObservedPod): void {
+    const oldest = remember(this.#maybeRunning, pod.uid, pod, MAX_DELETED_PODS);
+    if (!oldest) return;
+    const key = [oldest.namespace, oldest.name, oldest.hostname].join('/');
+    // Keep the oldest Pod of each name: any Lease that a later Pod could hold could also be held by the oldest.
+    if (this.#names.has(key)) return;
+    remember(this.#names, key, { ...oldest, containers: [] }, MAX_DELETED_NAMES);
+  }
+}
+
+/** @returns the oldest entry, if it was evicted to stay within the limit */
+function remember(
+  gone: Map<string, ObservedPod>,
+  key: string,
+  pod: ObservedPod,
+  limit: number,
+): ObservedPod | undefined {
+  gone.set(key, pod);
+  if (gone.size <= limit) return undefined;
+  const [[oldestKey, oldest] = ['', undefined]] = gone;
+  gone.delete(oldestKey);
+  return oldest;
+}
+
+/**
+ * Whether a process of the Pod may be running. A termination is not enough: a restarted container still reports its
+ * last one.
+ */
+function mayLive(pod: ObservedPod): boolean {
+  const isRunning = pod.containers.some(({ isInit, mayRun }) => !isInit && mayRun);
+  return isRunning || terminatedContainerIds(pod).length === 0;
+}
+
+function terminatedContainerIds(pod: ObservedPod | undefined): readonly string[] {
+  const terminations = pod?.containers.flatMap((container) => container.terminations) ?? [];
+  return terminations.map(({ containerID }) => containerID);
+}

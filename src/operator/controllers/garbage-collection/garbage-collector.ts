@@ -1,0 +1,261 @@
+import { bury, revoke } from '../../../admin/repair/revoke.ts';
+import { collectLeases, listError } from '../../../kube/lease/lease-list.ts';
+import { ROLE_LABEL, type Lease } from '../../../protocol/lease.ts';
+import { heartbeat, isBlank, isSession, renewedAtServer } from '../../../protocol/session-lease.ts';
+import { readSession } from '../../../session/session-state.ts';
+import { isAborted } from '../../../util/abort.ts';
+import { pause } from '../../../util/clock.ts';
+import { sessionKey, type SessionRef } from '../../cache/lock-store.ts';
+import { failFastContext, type Context } from '../../context.ts';
+import type { Controller } from '../controller.ts';
+import type { SessionController, Suspect } from '../sessions/session-controller.ts';
+import { endOfSession, mayRunIn } from '../../proofs/death.ts';
+import { MissingSessions } from './missing-sessions.ts';
+import { Orphans } from './orphans.ts';
+
+const SWEEP_INTERVAL_MS = 300_000;
+const RETRY_MS = 10_000;
+/** Every twelfth sweep (once an hour) also scans for orphaned Leases. */
+const SWEEPS_PER_ORPHAN_SCAN = 12;
+/** A revoked session is deleted after this time, or after its TTL if that is longer. */
+const KEEP_REVOKED_MS = 60_000;
+
+type SessionState = 'live' | 'silent' | 'blank';
+
+export interface SessionSweep {
+  readonly counts: Readonly<Record<SessionState, number>>;
+  /** The longest time since the last renewal of any session that is not revoked, in milliseconds. */
+  readonly oldestMs: number;
+  /** When the sweep ended, by the wall clock. Undefined before the first one. */
+  readonly at: number | undefined;
+}
+
+/** The fields of a listed session that a sweep needs. */
+interface ListedSession {
+  readonly session: SessionRef;
+  /** In milliseconds; Infinity if the Lease has no duration. */
+  readonly ttl: number;
+  readonly beat: string;
+  readonly renewedAt: number | undefined;
+  /** Whether the session's Pod exists and has not reported the termination of its container. */
+  readonly mayRun: boolean;
+  /** The Lease without `managedFields`, if the session is revoked. */
+  readonly blank: Lease | undefined;
+  readonly suspect: Suspect | undefined;
+}
+
+/**
+ * Sweeps all sessions. The first sweep runs when this replica becomes the leader, and finds processes that died while
+ * there was no leader. Later sweeps run every five minutes and clean up leftover sessions and lock entries. The rules
+ * are in `docs/operator.md`.
+ */
+export class GarbageCollector implements Controller<Context['namespaces']> {
+  readonly #context: Context;
+  readonly #sessions: SessionController;
+  readonly #orphans: Orphans;
+  /**
+   * Sessions that stopped renewing and whose process is probably dead: the last heartbeat, and when we first observed
+   * it.
+   */
+  readonly #silent = new Map<string, { beat: string; since: number }>();
+  #missing: MissingSessions;
+  /**
+   * The longest TTL observed for each session, in milliseconds. Remembered because other clients can shorten it in the
+   * Lease.
+   */
+  readonly #ttls = new Map<string, { session: SessionRef; ttl: number }>();
+  #lastSweep: SessionSweep = {
+    counts: { live: 0, silent: 0, blank: 0 },
+    oldestMs: 0,
+    at: undefined,
+  };
+
+  constructor(context: Context, sessions: SessionController) {
+    this.#context = context;
+    this.#sessions = sessions;
+    this.#orphans = new Orphans(context);
+    this.#missing = new MissingSessions(context);
+  }
+
+  get lastSweep(): SessionSweep {
+    return this.#lastSweep;
+  }
+
+  async run(signal: AbortSignal): Promise<void> {
+    const { clock, random, namespaces } = this.#context;
+    // Another replica may have been the leader in between, so observations from an earlier term prove nothing.
+    this.#silent.clear();
+    this.#missing = new MissingSessions(this.#context);
+    for (let sweeps = 0; !signal.aborted;) {
+      const done = await this.reconcile(namespaces, signal);
+      if (done && sweeps % SWEEPS_PER_ORPHAN_SCAN === 0) await this.#orphans.scan(signal);
+      if (done) sweeps += 1;
+      await pause(clock, done ? SWEEP_INTERVAL_MS * (0.9 + random() / 5) : RETRY_MS, signal);
+    }
+  }
+
+  /**
+   * Sweeps the sessions of these namespaces.
+   *
+   * @param namespaces - must be all watched namespaces, because sessions that are not listed are forgotten
+   * @returns false if a request failed and the sweep must be retried soon
+   */
+  async reconcile(namespaces: Context['namespaces'], signal: AbortSignal): Promise<boolean> {
+    let done = true;
+    const counts = { live: 0, silent: 0, blank: 0 };
+    let oldestMs = 0;
+    const seen = new Set<string>();
+    for (const namespace of namespaces) {
+      // Snapshot the locks before listing the sessions: a session is created before any entry that refers to it.
+      const locks = [...this.#context.lockStore.all()].filter(
+        (lock) => namespace === undefined || lock.namespace === namespace,
+      );
+      const scope = { namespace, selector: `${ROLE_LABEL}=session` };
+      const listed = await collectLeases(
+        this.#context.requests,
+        scope,
+        (lease) => this.#summarize(lease),
+        signal,
+      );
+      if (signal.aborted) return false;
+      if (listed.kind !== 'done') {
+        const error = listError(listed, scope, ['list']);
+        this.#context.report({ type: 'failed', what: 'read all sessions', error });
+        // A 403 for a single namespace means that it was deleted with its RBAC rules, so an early retry would not help.
+        const isForbidden = listed.kind === 'refused' && listed.status === 403;
+        if (!isForbidden || namespace === undefined) done = false;
+        continue;
+      }
+      const { leases, serverTime } = listed.body;
+      const sessions = leases.map((one) => this.#withTtl(one));
+      const suspects = sessions.map(({ suspect }) => suspect).filter((one) => one !== undefined);
+      const deadSessions = this.#sessions.judge(suspects, serverTime);
+      const reclaimed = new Set(deadSessions.map(({ session }) => sessionKey(session)));
+      const failed = await this.#sessions.reclaim(deadSessions, signal);
+      if (failed.length > 0) done = false;
+      for (const lastSweep of sessions) {
+        if (isAborted(signal)) return false;
+        const silentMs = silenceOf(lastSweep, serverTime);
+        if (!lastSweep.blank) oldestMs = Math.max(oldestMs, silentMs);
+        const isReclaimed = reclaimed.has(sessionKey(lastSweep.session));
+        counts[await this.#collect(lastSweep, silentMs, isReclaimed)] += 1;
+      }
+      const present = new Set(sessions.map(({ session }) => sessionKey(session)));
+      for (const key of present) seen.add(key);
+      await this.#missing.drop(locks, {
+        isListed: (session) => present.has(sessionKey(session)),
+        ttlOf: (session) => this.#ttls.get(sessionKey(session))?.ttl ?? 0,
+      });
+    }
+    if (done) this.#forget(seen);
+    this.#lastSweep = { counts, oldestMs, at: this.#context.clock.wall() };
+    return done;
+  }
+
+  /** Forgets sessions that no longer exist, but keeps the TTL of those that a lock still refers to. */
+  #forget(present: ReadonlySet<string>): void {
+    for (const key of this.#silent.keys()) if (!present.has(key)) this.#silent.delete(key);
+    for (const [key, { session }] of this.#ttls) {
+      const isNamed = present.has(key) || this.#context.lockStore.locksOf(session).length > 0;
+      if (!isNamed) this.#ttls.delete(key);
+    }
+  }
+
+  #summarize(lease: Lease): ListedSession | undefined {
+    const { managedFields: _, ...metadata } = lease.metadata;
+    const { name, namespace = '', uid = '' } = metadata;
+    if (!isSession(lease) || namespace === '' || uid === '') return undefined;
+    const owner = metadata.ownerReferences?.[0]?.uid ?? '';
+    const { pods } = this.#context;
+    const pod = pods.find(owner);
+    const isSuspect = pod !== undefined && endOfSession(pod, lease) !== undefined;
+    const present = pods.get(owner);
+    return {
+      session: { namespace, name, uid },
+      ttl: (lease.spec?.leaseDurationSeconds ?? Infinity) * 1_000,
+      beat: heartbeat(lease, uid),
+      renewedAt: renewedAtServer(lease),
+      mayRun: present !== undefined && !isSuspect && mayRunIn(present, lease),
+      blank: isBlank(lease) ? { ...lease, metadata } : undefined,
+      suspect: isSuspect ? { lease, pod } : undefined,
+    };
+  }
+
+  /** Adds the longest known TTL of the session. Another client may have shortened the TTL in its Lease. */
+  #withTtl(lastSweep: ListedSession): ListedSession {
+    const key = sessionKey(lastSweep.session);
+    const known = this.#ttls.get(key)?.ttl ?? 0;
+    const ttl = Math.max(
+      lastSweep.ttl,
+      known,
+      this.#context.lockStore.longestTtl(lastSweep.session),
+    );
+    this.#ttls.set(key, { session: lastSweep.session, ttl: Number.isFinite(ttl) ? ttl : known });
+    return { ...lastSweep, ttl };
+  }
+
+  async #collect(
+    lastSweep: ListedSession,
+    silentMs: number,
+    isReclaimed: boolean,
+  ): Promise<SessionState> {
+    const { session, blank, ttl } = lastSweep;
+    try {
+      if (blank) await this.#collectRevoked(session, blank, silentMs > ttl ? silentMs : 0);
+      else if (!isReclaimed && silentMs > 2 * ttl) await this.#collectSilent(lastSweep);
+      else this.#silent.delete(sessionKey(session));
+    } catch (error) {
+      this.#context.report({ type: 'failed', what: `clean up session ${session.name}`, error });
+    }
+    if (blank) return 'blank';
+    return silentMs > ttl ? 'silent' : 'live';
+  }
+
+  /**
+   * Removes the lock entries of a revoked session. Deletes the session once it has no entries and has been revoked for
+   * a TTL.
+   */
+  async #collectRevoked(session: SessionRef, lease: Lease, revokedMs: number): Promise<void> {
+    const { apiOf, lockStore, settler, report } = this.#context;
+    if (lockStore.locksOf(session).length > 0) {
+      settler.markDead(session, undefined);
+      await settler.settleLocksOf(session);
+    } else if (revokedMs > KEEP_REVOKED_MS) {
+      const isDeleted = await bury({ api: apiOf(session.namespace) }, lease);
+      if (isDeleted) report({ type: 'deleted', session });
+    }
+  }
+
+  /**
+   * Revokes a session whose process is probably, but not provably, dead: its Pod is gone, it never had one, or its
+   * container has terminated. Like a waiter, the operator must first observe no renewal for a TTL. This frees locks
+   * that have no waiters.
+   */
+  async #collectSilent({ session, ttl, beat, mayRun }: ListedSession): Promise<void> {
+    const { apiOf, clock, settler, report } = this.#context;
+    if (mayRun) return;
+    const key = sessionKey(session);
+    const seen = this.#silent.get(key);
+    if (seen?.beat !== beat) {
+      this.#silent.set(key, { beat, since: clock.now() });
+      return;
+    }
+    if (clock.now() - seen.since <= ttl) return;
+    const startedAt = clock.now();
+    const casContext = failFastContext(apiOf(session.namespace), clock);
+    const state = await readSession(casContext, session.name, session.uid);
+    if (state.state !== 'present' || heartbeat(state.lease, session.uid) !== beat) return;
+    const { kind } = await revoke(casContext, state, false);
+    this.#silent.delete(key);
+    if (kind !== 'revoked') return;
+    const tookMs = clock.now() - startedAt;
+    report({ type: 'revoked', session, by: 'silent', proof: undefined, tookMs });
+    settler.markDead(session, undefined);
+    await settler.settleLocksOf(session);
+  }
+}
+
+/** Milliseconds since the last renewal, by the server's clock. */
+function silenceOf({ renewedAt }: ListedSession, serverTime: number | undefined): number {
+  return renewedAt === undefined || serverTime === undefined ? 0 : serverTime - renewedAt;
+}

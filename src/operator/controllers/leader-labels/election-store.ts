@@ -1,0 +1,115 @@
+import { isMissing } from '../../../kube/outcome.ts';
+import { statedDuration } from '../../../protocol/election-lease.ts';
+import {
+  ENABLED,
+  HOLDER_PRINCIPAL_ANNOTATION,
+  LEADER_LABEL_LABEL,
+  ROLE_LABEL,
+  type Lease,
+} from '../../../protocol/lease.ts';
+import { Store, keyOfName } from '../../cache/store.ts';
+import type { Context } from '../../context.ts';
+import { WorkQueue } from '../../work-queue.ts';
+
+/** Selects the elections whose leaders' Pods are labeled. Sessions and locks never match. */
+export const LABELED_ELECTIONS = `${LEADER_LABEL_LABEL}=${ENABLED},!${ROLE_LABEL}`;
+
+/** client-go's default, used if the Lease has no duration. */
+const FALLBACK_SECONDS = 15;
+const RETRY_MS = 1_000;
+
+interface CachedElection {
+  readonly namespace: string;
+  readonly name: string;
+  /** Empty if there is no leader, or if the leader has not renewed within the lease duration. */
+  readonly holder: string;
+  readonly principal: string | undefined;
+  /** Changes with every renewal. */
+  readonly beat: string;
+  /** The leader loses its Lease after this many milliseconds without a renewal. */
+  readonly duration: number;
+  /** When the heartbeat last changed, by our clock. */
+  readonly since: number;
+  /** When the holder became empty, by our clock. */
+  readonly vacantSince: number | undefined;
+}
+
+/** The cached elections. An election whose leader has stopped renewing is stored without a holder. */
+export class ElectionStore extends Store<CachedElection> {
+  readonly #context: Pick<Context, 'apiOf' | 'clock'>;
+  /** Keys of elections, each queued for the time at which its leader may expire. */
+  readonly #expiryChecks: WorkQueue<string>;
+
+  constructor(context: Pick<Context, 'apiOf' | 'clock'>) {
+    super();
+    this.#context = context;
+    this.#expiryChecks = new WorkQueue(context.clock);
+  }
+
+  /** Detects expired leaders until the signal aborts. */
+  async run(signal: AbortSignal): Promise<void> {
+    await this.#expiryChecks.run(signal, async ([key = '']) => this.#check(key));
+  }
+
+  /** Returns undefined for a malformed Lease. */
+  read(lease: Lease): CachedElection | undefined {
+    const { namespace, name, uid = '', annotations = {} } = lease.metadata;
+    if (typeof namespace !== 'string' || typeof name !== 'string') return undefined;
+    const holder = lease.spec?.holderIdentity ?? '';
+    const now = this.#context.clock.now();
+    return {
+      namespace,
+      name,
+      holder,
+      principal: annotations[HOLDER_PRINCIPAL_ANNOTATION],
+      beat: `${uid} ${holder} ${lease.spec?.renewTime ?? ''}`,
+      duration: statedDuration(lease, FALLBACK_SECONDS),
+      since: now,
+      vacantSince: holder === '' ? now : undefined,
+    };
+  }
+
+  namespaces(): Set<string> {
+    return new Set([...this.all()].map(({ namespace }) => namespace));
+  }
+
+  override update(election: CachedElection, isAfterGap?: boolean): void {
+    const key = keyOfName(election);
+    const before = this.get(key);
+    const isRenewed = before?.beat !== election.beat;
+    // An expired leader stays expired until it renews.
+    const { holder, since, vacantSince } = isRenewed ? election : before;
+    const vacant = holder === '' ? (before?.vacantSince ?? vacantSince) : undefined;
+    super.update({ ...election, holder, since, vacantSince: vacant }, isAfterGap);
+    // If an earlier check is already scheduled, it stays, and reschedules itself for the remaining time.
+    if (holder !== '') this.#expiryChecks.addAfter(key, election.duration);
+  }
+
+  async #check(key: string): Promise<void> {
+    const election = this.get(key);
+    if (!election || election.holder === '') return;
+    const { namespace, name, beat, since, duration } = election;
+    const left = since + duration - this.#context.clock.now();
+    if (left > 0) {
+      this.#expiryChecks.addAfter(key, left);
+      return;
+    }
+    // The cache may be stale, so read the Lease before treating its leader as expired.
+    const read = await this.#context.apiOf(namespace).get(name);
+    // The watch has reported a renewal meanwhile.
+    if (this.get(key)?.beat !== beat) return;
+    if (read.kind !== 'done' && !isMissing(read)) {
+      this.#expiryChecks.addAfter(key, RETRY_MS);
+      return;
+    }
+    const now = read.kind === 'done' && isLabeled(read.body) ? this.read(read.body) : undefined;
+    if (!now) this.deleteKey(key);
+    else if (now.beat !== beat) this.update(now);
+    else super.update({ ...now, holder: '', vacantSince: now.since, since });
+  }
+}
+
+/** Whether the Lease matches {@link LABELED_ELECTIONS}. */
+function isLabeled({ metadata: { labels = {} } }: Lease): boolean {
+  return labels[LEADER_LABEL_LABEL] === ENABLED && labels[ROLE_LABEL] === undefined;
+}

@@ -1,0 +1,212 @@
+import { settleLock } from '../../../admin/repair/revoke.ts';
+import { foundBy } from '../../../kube/status-error.ts';
+import { FORMAT_VERSION, type Entry } from '../../../protocol/entry.ts';
+import { lockDelayOf } from '../../../protocol/lock-delay.ts';
+import { parseRecord } from '../../../protocol/record.ts';
+import { mapSome } from '../../../util/map-some.ts';
+import { sessionKey, type CachedLock, type SessionRef } from '../../cache/lock-store.ts';
+import { keyOfName } from '../../cache/store.ts';
+import { failFastContext, type Context } from '../../context.ts';
+import { lockRef } from '../../events/report.ts';
+import type { Proof } from '../../proofs/death.ts';
+
+/** How many dead sessions to remember. The locks of a forgotten session are settled by their waiters. */
+const MAX_DEAD_SESSIONS = 5_000;
+/**
+ * How long after the lock-delay a session still counts as dead. Limited because an etcd restore may revive the session.
+ */
+const FORGOTTEN_AFTER_MS = 3_600_000;
+/** How many locks of one session are settled concurrently. A process may hold a thousand. */
+const CONCURRENCY = 4;
+
+interface Death {
+  readonly session: SessionRef;
+  readonly proof: Proof | undefined;
+  /** By our clock. */
+  readonly reportedAt: number;
+  /** Whether the session is revoked or missing. Until then it gets no new locks, but keeps those that it holds. */
+  isFinal: boolean;
+  finalSince: number;
+}
+
+interface SettleRun {
+  readonly result: Promise<boolean>;
+  /** A follow-up run, queued because more sessions may have died since this run started. */
+  next: Promise<boolean> | undefined;
+}
+
+/**
+ * Removes dead sessions from locks and grants the locks to the next waiters, with the same `settle` function as
+ * clients.
+ */
+export class Settler {
+  readonly #context: Pick<Context, 'apiOf' | 'clock' | 'lockStore' | 'report'>;
+  readonly #dead = new Map<string, Death>();
+  /** Entries whose session has been missing for a full TTL. */
+  readonly #orphaned = new Set<string>();
+  readonly #settling = new Map<string, SettleRun>();
+
+  constructor(context: Pick<Context, 'apiOf' | 'clock' | 'lockStore' | 'report'>) {
+    this.#context = context;
+  }
+
+  /** Records that the session is about to be revoked. It gets no new locks, but keeps those that it holds. */
+  markDying(session: SessionRef, proof: Proof | undefined): Death {
+    const key = sessionKey(session);
+    const known = this.#dead.get(key);
+    if (known) return known;
+    const reportedAt = this.#context.clock.now();
+    const death = { session, proof, reportedAt, isFinal: false, finalSince: reportedAt };
+    this.#dead.set(key, death);
+    const [oldest = ''] = this.#dead.keys();
+    if (this.#dead.size > MAX_DEAD_SESSIONS) this.#dead.delete(oldest);
+    return death;
+  }
+
+  /** Undoes {@link markDying} if the session was not revoked after all. */
+  markAlive(session: SessionRef): void {
+    const key = sessionKey(session);
+    if (this.#dead.get(key)?.isFinal === false) this.#dead.delete(key);
+  }
+
+  markDead(session: SessionRef, proof: Proof | undefined): void {
+    const death = this.markDying(session, proof);
+    if (!death.isFinal) death.finalSince = this.#context.clock.now();
+    death.isFinal = true;
+  }
+
+  /** Whether the session is known to be dead. If so, the settler reports its lost locks, with the proof. */
+  isKnownDead(session: SessionRef): boolean {
+    return this.#dead.has(sessionKey(session));
+  }
+
+  /** Whether the lock has an entry of a dead session and must be settled. */
+  needsSettling(lock: CachedLock): boolean {
+    return this.#dead.size > 0 && this.#deathIn(lock) !== undefined;
+  }
+
+  /**
+   * Settles all locks of the session, starting with those that have waiters.
+   *
+   * @returns whether all were settled
+   */
+  async settleLocksOf(session: SessionRef): Promise<boolean> {
+    const awaited = (lock: CachedLock): number => (lock.queue.length > 0 ? 0 : 1);
+    const locks = this.#context.lockStore.locksOf(session).sort((a, b) => awaited(a) - awaited(b));
+    const results = await mapSome(locks, CONCURRENCY, (lock) => this.settle(lock));
+    return results.every(Boolean);
+  }
+
+  /**
+   * Settles one lock and reports any error. Runs for the same lock never overlap.
+   *
+   * @returns whether the lock was settled
+   */
+  settle(lock: CachedLock): Promise<boolean> {
+    const running = this.#settling.get(keyOfName(lock));
+    if (!running) return this.#begin(lock);
+    // The current run may have read the lock before this session was known to be dead, so run once more afterwards.
+    running.next ??= running.result.then(() => this.#begin(lock));
+    return running.next;
+  }
+
+  #begin(lock: CachedLock): Promise<boolean> {
+    const key = keyOfName(lock);
+    const result = this.#settle(lock)
+      .then(() => true)
+      .catch((error: unknown) => {
+        const what = `settle lock ${lock.name} in namespace ${lock.namespace}`;
+        this.#context.report({ type: 'failed', what, error });
+        return false;
+      })
+      .finally(() => {
+        // If a follow-up run is queued, it replaces this run in the map.
+        if (settling.next === undefined) this.#settling.delete(key);
+      });
+    const settling: SettleRun = { result, next: undefined };
+    this.#settling.set(key, settling);
+    return result;
+  }
+
+  /**
+   * Settles a lock and drops these entries, whose sessions have been missing for a TTL.
+   *
+   * @returns whether the lock was settled
+   */
+  async drop(lock: CachedLock, attempts: readonly string[]): Promise<boolean> {
+    const keys = attempts.map((id) => entryKey(lock, id));
+    for (const key of keys) this.#orphaned.add(key);
+    const isSettled = await this.settle(lock);
+    for (const key of keys) this.#orphaned.delete(key);
+    return isSettled;
+  }
+
+  async #settle(lock: CachedLock): Promise<void> {
+    const { namespace, name, holders } = lock;
+    const { apiOf, clock, report } = this.#context;
+    const api = apiOf(namespace);
+    const read = foundBy(await api.get(name), `lock ${name}`);
+    if (!read) return;
+    const record = parseRecord(read.body);
+    const shouldRemove = (one: Entry): boolean => this.#shouldRemove(lock, one);
+    const dropped = [...record.holders, ...record.queue].filter(shouldRemove);
+    if (dropped.length === 0) return;
+    const state = await settleLock(failFastContext(api, clock), record, shouldRemove);
+    const death = dropped
+      .map((entry) => this.#deathOf(namespace, entry))
+      .find((one) => one !== undefined);
+    const held = holders.some(({ id }) => dropped.some((entry) => entry.id === id));
+    report({
+      type: 'settled',
+      ...lockRef(lock),
+      holders: state.holders,
+      session: death?.session,
+      proof: death?.proof,
+      held,
+      tookMs: death ? clock.now() - death.reportedAt : 0,
+    });
+  }
+
+  #shouldRemove(lock: CachedLock, entry: Entry): boolean {
+    // Entries of a newer format version are never removed.
+    if (entry.version > FORMAT_VERSION) return false;
+    if (this.#orphaned.has(entryKey(lock, entry.id))) return true;
+    const death = this.#deathOf(lock.namespace, entry);
+    // Only waiters have `seen`. A dying session is removed from queues, but keeps the locks that it holds.
+    return death !== undefined && (this.#isLockDelayOver(death, entry) || entry.seen !== undefined);
+  }
+
+  /** Whether the entry's lock-delay has passed. If not, the next sweep settles the lock. */
+  #isLockDelayOver(
+    { isFinal, finalSince }: Death,
+    entry: Pick<Entry, 'lockDelay' | 'seen'>,
+  ): boolean {
+    return isFinal && this.#context.clock.now() - finalSince >= lockDelayOf(entry);
+  }
+
+  #deathOf(
+    namespace: string,
+    entry: Pick<Entry, 'session' | 'sessionUid' | 'lockDelay' | 'seen'>,
+  ): Death | undefined {
+    const { session: name, sessionUid: uid } = entry;
+    const key = sessionKey({ namespace, name, uid });
+    const death = this.#dead.get(key);
+    if (!death?.isFinal) return death;
+    const countedFor = this.#context.clock.now() - death.finalSince - lockDelayOf(entry);
+    if (countedFor >= FORGOTTEN_AFTER_MS) this.#dead.delete(key);
+    return this.#dead.get(key);
+  }
+
+  #deathIn({ namespace, holders, queue }: CachedLock): Death | undefined {
+    for (const entry of [...holders, ...queue]) {
+      const death = this.#deathOf(namespace, entry);
+      if (death && !entry.isNewer && this.#isLockDelayOver(death, entry)) return death;
+    }
+    return undefined;
+  }
+}
+
+/** The key includes the lock, because an entry ID can be copied into another lock. */
+function entryKey(lock: CachedLock, id: string): string {
+  return `${keyOfName(lock)}/${id}`;
+}

@@ -1,0 +1,198 @@
+import { revokeIf } from '../../../admin/repair/revoke.ts';
+import { POD_UID_LABEL, ROLE_LABEL, type Lease } from '../../../protocol/lease.ts';
+import type { SessionRef } from '../../cache/lock-store.ts';
+import type { ObservedPod } from '../../cache/observed-pod.ts';
+import { failFastContext, listLeases, type Context } from '../../context.ts';
+import type { Controller } from '../controller.ts';
+import { doubtAbout } from '../../events/report.ts';
+import { exceptOneRenewal, verdictOn, type Proof } from '../../proofs/death.ts';
+import { WorkQueue } from '../../work-queue.ts';
+import { RevocationQueue } from './revocation-queue.ts';
+
+/** Maximum number of Pod UIDs in one label selector. They fill half of the allowed URL length. */
+const MAX_PODS_PER_LIST = 50;
+
+/** A session whose container has terminated according to the node's clock. That alone is not yet proof of death. */
+export interface Suspect {
+  readonly lease: Lease;
+  readonly pod: ObservedPod;
+}
+
+/** A session whose process is proven dead. */
+interface DeadSession extends Suspect {
+  readonly session: SessionRef;
+  readonly proof: Proof;
+  /**
+   * Whether the watch delivered the first report of the termination. If not, the proof also relies on missed renewals.
+   */
+  readonly isObserved: boolean;
+}
+
+/**
+ * Revokes the sessions of terminated containers, and settles their locks. Every write is a compare-and-swap whose
+ * result depends only on the stored state. So it is safe for two replicas to do the same work, or for one to repeat it
+ * after a restart.
+ */
+export class SessionController implements Controller<readonly ObservedPod[]> {
+  readonly #context: Context;
+  readonly #revocations: RevocationQueue;
+  /** Pods with a container termination that has not been reconciled yet. */
+  readonly #queue: WorkQueue<ObservedPod>;
+  /** The writes that {@link reconcile} has started and that have not finished. */
+  readonly #inFlight = new Set<Promise<void>>();
+
+  constructor(context: Context) {
+    this.#context = context;
+    this.#revocations = new RevocationQueue(context.clock);
+    this.#queue = new WorkQueue(context.clock, {
+      keyOf: ({ uid }) => uid,
+      laneOf: ({ namespace }) => namespace,
+    });
+  }
+
+  async run(signal: AbortSignal): Promise<void> {
+    this.#context.pods.onTermination((pod) => this.#queue.add(pod), signal);
+    await Promise.all([
+      this.#revocations.run(signal),
+      this.#queue.run(signal, (pods) => this.reconcile(pods, signal)),
+    ]);
+    await Promise.all(this.#inFlight);
+  }
+
+  /**
+   * Lists the sessions of these Pods and queues the dead ones for revocation. It does not wait for the rate-limited
+   * writes, so that the next batch can be read at once.
+   *
+   * @param pods - all in one namespace
+   */
+  async reconcile(pods: readonly ObservedPod[], signal: AbortSignal): Promise<void> {
+    for (let from = 0; from < pods.length; from += MAX_PODS_PER_LIST) {
+      const batch = pods.slice(from, from + MAX_PODS_PER_LIST);
+      const deadSessions = await this.#listDeadSessions(batch, signal);
+      const writes = this.#reclaimAndRequeue(batch, deadSessions, signal).finally(() =>
+        this.#inFlight.delete(writes),
+      );
+      this.#inFlight.add(writes);
+    }
+  }
+
+  /**
+   * Queues these sessions for revocation and settles their locks. Requires {@link run} to be running.
+   *
+   * @returns the sessions that could not be revoked, or whose locks could not be settled
+   */
+  async reclaim(deadSessions: readonly DeadSession[], signal: AbortSignal): Promise<DeadSession[]> {
+    // The next leader sweeps all sessions.
+    if (signal.aborted) return [];
+    const { lockStore, settler } = this.#context;
+    // These sessions are proven dead, so they must not be granted a lock while they are queued.
+    for (const { session, proof } of deadSessions) settler.markDying(session, proof);
+    const results = await Promise.all(
+      deadSessions.map((dead) =>
+        this.#revocations.add({
+          namespace: dead.session.namespace,
+          awaitedSince: lockStore.oldestWaiter(dead.session),
+          run: () => this.#reclaimOne(dead),
+        }),
+      ),
+    );
+    return deadSessions.filter((_, at) => results[at] === false);
+  }
+
+  async #reclaimOne(dead: DeadSession): Promise<boolean> {
+    const { lease, session, pod, proof, isObserved } = dead;
+    const { apiOf, clock, pods, settler, report } = this.#context;
+    const startedAt = clock.now();
+    const mayRevoke = exceptOneRenewal(lease, (renewed) => {
+      const facts = { serverTime: undefined, ttl: Infinity };
+      return verdictOn(pods.find(pod.uid) ?? pod, renewed, facts)?.kind === 'dead';
+    });
+    try {
+      const casContext = failFastContext(apiOf(session.namespace), clock);
+      const { kind } = await revokeIf(casContext, lease, mayRevoke);
+      const tookMs = clock.now() - startedAt;
+      if (kind === 'revoked') {
+        report({ type: 'revoked', session, by: 'container-terminated', proof, tookMs });
+      } else if (kind === 'revived') {
+        settler.markAlive(session);
+        report(doubtAbout(lease, 'end', proof));
+        return true;
+      } else if (kind === 'foreign' || (kind === 'gone' && !isObserved)) {
+        // A deleted session may have been renewed right up to its deletion. {@link MissingSessions} handles it.
+        settler.markAlive(session);
+        return true;
+      }
+      settler.markDead(session, proof);
+      return await settler.settleLocksOf(session);
+    } catch (error) {
+      report({ type: 'failed', what: `revoke session ${session.name}`, error });
+      return false;
+    }
+  }
+
+  /** @param deadSessions - undefined if the sessions could not be listed */
+  async #reclaimAndRequeue(
+    pods: readonly ObservedPod[],
+    deadSessions: readonly DeadSession[] | undefined,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const unfinished = deadSessions && (await this.reclaim(deadSessions, signal));
+    const failed = new Set(unfinished?.map(({ pod }) => pod.uid));
+    for (const pod of pods) {
+      // After the last retry, the Pod is left to the next sweep of the garbage collector.
+      this.#queue.done(pod, unfinished !== undefined && !failed.has(pod.uid));
+    }
+  }
+
+  /**
+   * Lists the sessions of these Pods and returns the dead ones, or undefined if the LIST failed.
+   *
+   * @param pods - all in one namespace
+   */
+  async #listDeadSessions(
+    pods: readonly ObservedPod[],
+    signal: AbortSignal,
+  ): Promise<DeadSession[] | undefined> {
+    const byUid = new Map(pods.map((pod) => [pod.uid, pod]));
+    const uids = [...byUid.keys()].join(',');
+    const selector = `${ROLE_LABEL}=session,${POD_UID_LABEL} in (${uids})`;
+    const scope = { namespace: pods[0]?.namespace, selector };
+    const keep = (lease: Lease): Suspect | undefined => {
+      const pod = byUid.get(lease.metadata.labels?.[POD_UID_LABEL] ?? '');
+      return pod && { lease, pod };
+    };
+    const listed = await listLeases(
+      this.#context,
+      'read the sessions of Pods',
+      scope,
+      keep,
+      signal,
+    );
+    return listed && this.judge(listed.leases, listed.serverTime);
+  }
+
+  /**
+   * Returns the sessions that are proven dead. Reports those where the clocks disagree, and requeues the Pod if it is
+   * too early to decide.
+   *
+   * @param serverTime - the API server's time when it returned the sessions
+   */
+  judge(suspects: readonly Suspect[], serverTime: number | undefined): DeadSession[] {
+    const { lockStore, pods, report } = this.#context;
+    const deadSessions: DeadSession[] = [];
+    for (const { lease, pod: before } of suspects) {
+      // Use the latest cached state of the Pod, which may contradict the termination.
+      const pod = pods.find(before.uid) ?? before;
+      const { name, namespace = '', uid = '' } = lease.metadata;
+      const session = { name, namespace, uid };
+      // Another client may have shortened the TTL in the Lease.
+      const statedTtl = (lease.spec?.leaseDurationSeconds ?? Infinity) * 1_000;
+      const ttl = Math.max(statedTtl, lockStore.longestTtl(session));
+      const verdict = verdictOn(pod, lease, { serverTime, ttl });
+      if (verdict?.kind === 'dead') deadSessions.push({ ...verdict, lease, session, pod });
+      else if (verdict?.kind === 'early') this.#queue.addAfter(pod, verdict.wait);
+      else if (verdict) report(doubtAbout(lease, verdict.why, verdict.proof));
+    }
+    return deadSessions;
+  }
+}

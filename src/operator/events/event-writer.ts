@@ -1,0 +1,344 @@
+import {
+  newEventName,
+  repeatEvent,
+  writeEvent,
+  type EventSubject,
+  type Notice,
+  type WrittenEvent,
+} from '../../kube/kubernetes-events.ts';
+import { REVOKER } from '../../kube/lease/lease-api.ts';
+import { isMissing, type Outcome } from '../../kube/outcome.ts';
+import type { Requests } from '../../kube/transport/transport.ts';
+import { LEASE_API_VERSION } from '../../protocol/lease.ts';
+import type { Clock } from '../../util/clock.ts';
+import type { ContainerEnd } from '../proofs/death.ts';
+import { RateLimiter } from '../rate-limiter.ts';
+import type { LockRef, PodRef, Report, StuckBehind } from './report.ts';
+
+/** Maximum number of queued Events. Further Events are dropped. */
+const MAX_QUEUED = 2_000;
+/** Once this many Events are queued, only warnings are accepted. */
+const MAX_QUEUED_NORMAL = 1_000;
+/** Events about a failed node are written within seconds, without flooding the API server. */
+const RATE = { burst: 200, perSecond: 50 };
+
+/** Counts an Event. `dropped` means that the limit for its object, or the limit of the queue, was exceeded. */
+type EventCounter = (reason: string, result: 'written' | 'failed' | 'dropped') => void;
+
+/** Writes Events about what the operator does, for `kubectl describe` of the Lease and the Pod. */
+export class EventWriter {
+  readonly #requests: Requests;
+  readonly #clock: Clock;
+  readonly #count: EventCounter;
+  readonly #series: EventSeries;
+  readonly #rate: RateLimiter;
+  readonly #stopping = new AbortController();
+  #queued = 0;
+  /** The tail of the promise chain that serializes the writes. */
+  #last = Promise.resolve();
+
+  constructor(requests: Requests, clock: Clock, count: EventCounter = () => undefined) {
+    this.#requests = requests;
+    this.#clock = clock;
+    this.#count = count;
+    this.#series = new EventSeries(clock);
+    this.#rate = new RateLimiter(clock, RATE);
+  }
+
+  report(report: Report): void {
+    if (this.#stopping.signal.aborted) return;
+    for (const { subject, notice } of noticesOf(report)) {
+      const limit = notice.type === 'Normal' ? MAX_QUEUED_NORMAL : MAX_QUEUED;
+      const admitted = this.#queued < limit ? this.#series.admit(subject, notice) : undefined;
+      if (admitted) {
+        this.#queued += 1;
+        this.#last = this.#last.then(() => this.#write(subject, admitted));
+      } else {
+        this.#count(notice.reason, 'dropped');
+      }
+    }
+  }
+
+  /** Drops all Events that are not written yet. */
+  stop(): void {
+    this.#stopping.abort();
+  }
+
+  async #write(subject: EventSubject, { notice, event }: Admitted): Promise<void> {
+    const { signal } = this.#stopping;
+    this.#queued -= 1;
+    await this.#rate.wait(signal);
+    if (signal.aborted) return;
+    const wall = this.#clock.wall();
+    let outcome: Outcome<unknown> | undefined;
+    if (event.count > 1) outcome = await repeatEvent(this.#requests, event, notice, wall);
+    const isForbidden = outcome?.kind === 'refused' && outcome.status === 403;
+    // Create the Event if it is new, if patching is forbidden, or if it has expired or was never stored.
+    if (!outcome || isForbidden || isMissing(outcome)) {
+      const written = isForbidden ? undefined : event;
+      outcome = await writeEvent(this.#requests, subject, notice, wall, written);
+    }
+    this.#count(notice.reason, outcome.kind === 'done' ? 'written' : 'failed');
+  }
+}
+
+/**
+ * The limits of client-go's Event recorder: a burst of 25 Events per object, then one every five minutes. They apply to
+ * each Event type separately, so that many grants cannot crowd out a warning.
+ */
+const BURST = 25;
+const REFILL_MS = 300_000;
+/** At most 10 different messages about one object in 10 minutes. Further ones share one Event. */
+const MAX_SIMILAR = 10;
+const SIMILAR_MS = 600_000;
+/** The API server deletes Events after an hour by default. */
+const EVENT_TTL_MS = 3_600_000;
+/** How many objects to track. The limits of an evicted object are reset. */
+const MAX_OBJECTS = 2_000;
+
+interface Admitted {
+  readonly notice: Notice;
+  /** A count of 1 means that the Event is new. Otherwise it exists and is updated. */
+  readonly event: WrittenEvent;
+}
+
+/** The rate limit and recent Events of one object. */
+interface ObjectHistory {
+  tokens: number;
+  refilledAt: number;
+  /** The recent distinct messages, keyed by Event reason. */
+  readonly similar: Map<string, { readonly since: number; readonly messages: Set<string> }>;
+  readonly series: Map<string, { readonly event: WrittenEvent; readonly lastAt: number }>;
+}
+
+/**
+ * Limits the number of Events, so that one busy object does not fill the API server. Equal Events
+ * are counted in one, and similar ones are combined.
+ */
+export class EventSeries {
+  readonly #clock: Clock;
+  readonly #objects = new Map<string, ObjectHistory>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Applies the limits to an Event. Returns undefined if the object has exceeded its rate limit. */
+  admit(subject: EventSubject, notice: Notice): Admitted | undefined {
+    const now = this.#clock.now();
+    const { kind: of, namespace, name, uid = '' } = subject;
+    const history = this.#historyOf(`${notice.type} ${of} ${namespace}/${name} ${uid}`);
+    const refills = Math.floor((now - history.refilledAt) / REFILL_MS);
+    history.tokens = Math.min(BURST, history.tokens + refills);
+    history.refilledAt += refills * REFILL_MS;
+    if (history.tokens === 0) return undefined;
+    history.tokens -= 1;
+
+    const kind = notice.reason;
+    let similar = history.similar.get(kind);
+    if (!similar || now - similar.since > SIMILAR_MS) {
+      similar = { since: now, messages: new Set() };
+      history.similar.set(kind, similar);
+    }
+    const { messages } = similar;
+    const isCombined = messages.size >= MAX_SIMILAR && !messages.has(notice.message);
+    if (!isCombined) messages.add(notice.message);
+    const message = isCombined
+      ? `(combined from similar events): ${notice.message}`
+      : notice.message;
+
+    const key = isCombined ? kind : `${kind} ${notice.message}`;
+    const before = history.series.get(key);
+    const event: WrittenEvent =
+      before && now - before.lastAt <= EVENT_TTL_MS
+        ? { ...before.event, count: before.event.count + 1 }
+        : { namespace, name: newEventName(name), firstAt: this.#clock.wall(), count: 1 };
+    history.series.delete(key);
+    history.series.set(key, { event, lastAt: now });
+    evictOldest(history.series, BURST);
+    return { notice: { ...notice, message }, event };
+  }
+
+  #historyOf(key: string): ObjectHistory {
+    const fresh = { tokens: BURST, refilledAt: this.#clock.now() };
+    const history = this.#objects.get(key) ?? { ...fresh, similar: new Map(), series: new Map() };
+    // The map is ordered by last use.
+    this.#objects.delete(key);
+    this.#objects.set(key, history);
+    evictOldest(this.#objects, MAX_OBJECTS);
+    return history;
+  }
+}
+
+function evictOldest(map: Map<string, unknown>, limit: number): void {
+  if (map.size <= limit) return;
+  const [first = ''] = map.keys();
+  map.delete(first);
+}
+
+/** An Event, and the object that it is about. */
+interface SubjectNotice {
+  readonly subject: EventSubject;
+  readonly notice: Notice;
+}
+
+type ReportOf<Type extends Report['type']> = Extract<Report, { type: Type }>;
+
+/** Converts a report into Events. `docs/operator.md` explains each reason. */
+export function noticesOf(report: Report): SubjectNotice[] {
+  switch (report.type) {
+    case 'revoked':
+      return revoked(report);
+    case 'settled':
+      return settled(report);
+    case 'acquired':
+      return acquired(report);
+    case 'lost':
+      return lost(report);
+    case 'stuck':
+      return stuck(report);
+    case 'released':
+      return released(report);
+    default:
+      return [];
+  }
+}
+
+const normal = (reason: string, message: string): Notice => ({ type: 'Normal', reason, message });
+const warning = (reason: string, message: string): Notice => ({ type: 'Warning', reason, message });
+
+function revoked({ session, proof }: ReportOf<'revoked'>): SubjectNotice[] {
+  const why = proof ? causeOf(proof) : 'its process did not renew it for its ttl';
+  const notice = warning('SessionRevoked', `session ${session.name} was revoked: ${why}`);
+  const pod = proof && { name: proof.pod, uid: proof.podUid };
+  const subject = { apiVersion: LEASE_API_VERSION, kind: 'Lease', ...session };
+  return [{ subject, notice }, ...aboutPod(session.namespace, pod, notice)];
+}
+
+function settled({
+  held,
+  holders,
+  session,
+  proof,
+  ...report
+}: ReportOf<'settled'>): SubjectNotice[] {
+  // No Event if the dead session only waited, or if the lock had no waiters and was deleted.
+  if (!held || holders.length === 0) return [];
+  const from = session ? ` from session ${session.name}` : ' from a session that does not exist';
+  const why = proof ? `, as ${causeOf(proof)}` : '';
+  return [aboutLock(report, normal('Reclaimed', `reclaimed${from}${why}; ${next(holders)}`))];
+}
+
+function acquired({ session, pod, waitedMs, ...report }: ReportOf<'acquired'>): SubjectNotice[] {
+  const wait = `a wait of ${seconds(waitedMs)}`;
+  const onPod = normal('LockAcquired', `acquired lock ${report.lock} after ${wait}`);
+  return [
+    aboutLock(report, normal('Acquired', `granted to session ${session} after ${wait}`)),
+    ...aboutPod(report.namespace, pod, onPod),
+  ];
+}
+
+function lost({
+  how,
+  by,
+  session: { name },
+  pod,
+  holders,
+  ...report
+}: ReportOf<'lost'>): SubjectNotice[] {
+  const names: Readonly<Record<string, string>> = {
+    '': 'somebody who edited or deleted its Lease',
+    [REVOKER.repair]: 'leasehold release --force',
+  };
+  const actor = names[by] ?? by;
+  const silence = 'was not renewed for its ttl';
+  const end = 'as its supervisor reported the end of its process';
+  const [onLock, why] = {
+    expired: [
+      warning('Expired', `session ${name} of its holder ${silence}; ${next(holders)}`),
+      `its session ${name} ${silence}`,
+    ],
+    ended: [
+      normal('Reclaimed', `reclaimed from session ${name}, ${end}; ${next(holders)}`),
+      'its process has ended',
+    ],
+    stolen: [
+      warning('Stolen', `taken from session ${name} by ${actor}; ${next(holders)}`),
+      `it was taken away by ${actor}`,
+    ],
+  }[how] as [Notice, string];
+  return [
+    // `leasehold release --force` writes its own Event about the lock.
+    ...(by === REVOKER.repair ? [] : [aboutLock(report, onLock)]),
+    ...aboutPod(report.namespace, pod, warning('LockLost', `lost lock ${report.lock}: ${why}`)),
+  ];
+}
+
+const BEHIND: Readonly<Record<StuckBehind, string>> = {
+  alive: 'which renews, so its process is at work or hangs',
+  silent: 'which does not renew but was not revoked',
+  blank: 'which was revoked, but its lock was not settled',
+  missing: 'which does not exist',
+  nobody: 'although nobody holds the lock',
+  unreadable: 'as its holder cannot be read: see leasehold doctor',
+};
+
+function stuck({
+  session,
+  pod,
+  waiting,
+  behind,
+  holder,
+  ...report
+}: ReportOf<'stuck'>): SubjectNotice[] {
+  const others = waiting > 1 ? ` (${String(waiting)} wait)` : '';
+  const what = `${holder === undefined ? '' : `behind session ${holder}, `}${BEHIND[behind]}`;
+  const message = `the queue does not move: session ${session} is next${others}, ${what}`;
+  const onPod = `first in the queue of lock ${report.lock}, which does not move: ${what}`;
+  return [
+    aboutLock(report, warning('WaiterStuck', message)),
+    ...aboutPod(report.namespace, pod, warning('WaiterStuck', onPod)),
+  ];
+}
+
+function released({
+  namespace,
+  lease: name,
+  leaseUid: uid,
+  proof,
+}: ReportOf<'released'>): SubjectNotice[] {
+  const message = `released for its leader ${proof.holder}: ${causeOf(proof)}`;
+  const pod = { name: proof.pod, uid: proof.podUid };
+  return [
+    aboutLock({ namespace, lock: name, lockUid: uid }, warning('LeaderReleased', message)),
+    ...aboutPod(namespace, pod, warning('LeaderReleased', `Lease ${name} was ${message}`)),
+  ];
+}
+
+function aboutLock(
+  { namespace, lock: name, lockUid: uid }: LockRef,
+  notice: Notice,
+): SubjectNotice {
+  const subject = { apiVersion: LEASE_API_VERSION, kind: 'Lease', namespace, name, uid };
+  return { subject, notice };
+}
+
+function aboutPod(namespace: string, pod: PodRef | undefined, notice: Notice): SubjectNotice[] {
+  return pod ? [{ subject: { apiVersion: 'v1', kind: 'Pod', namespace, ...pod }, notice }] : [];
+}
+
+function next(holders: readonly { session: string }[]): string {
+  if (holders.length === 0) return 'nobody holds it now';
+  return `held by ${holders.map(({ session }) => session).join(', ')} now`;
+}
+
+function seconds(milliseconds: number): string {
+  return `${(milliseconds / 1_000).toFixed(milliseconds < 10_000 ? 1 : 0)} s`;
+}
+
+function causeOf({ pod, container, reason, exitCode, finishedAt }: ContainerEnd): string {
+  const how = [reason, exitCode === undefined ? '' : `exit code ${String(exitCode)}`];
+  const detail = how.filter((part) => part !== '').join(', ');
+  const when = new Date(finishedAt).toISOString();
+  return `container ${container} of Pod ${pod} ended at ${when}${detail === '' ? '' : ` (${detail})`}`;
+}

@@ -1,0 +1,143 @@
+import type { Entry } from '../../protocol/entry.ts';
+import type { Lease } from '../../protocol/lease.ts';
+import type { CachedLock, SessionRef } from '../cache/lock-store.ts';
+import type { TermEnd } from '../controllers/terms/term-controller.ts';
+import type { ContainerEnd, Doubt, Proof } from '../proofs/death.ts';
+
+export interface PodRef {
+  readonly name: string;
+  readonly uid: string;
+}
+
+export interface LockRef {
+  readonly namespace: string;
+  readonly lock: string;
+  readonly lockUid: string;
+}
+
+export function lockRef({ namespace, name, uid }: CachedLock): LockRef {
+  return { namespace, lock: name, lockUid: uid };
+}
+
+/** What blocks a stuck queue: the state of the holder's session, or `nobody` or `unreadable` if no holder is known. */
+export type StuckBehind = 'alive' | 'silent' | 'blank' | 'missing' | 'nobody' | 'unreadable';
+
+/** What the operator has done or found, for its logs, metrics and Events. */
+export type Report =
+  | {
+      readonly type: 'revoked';
+      readonly session: SessionRef;
+      readonly by: 'container-terminated' | 'silent';
+      /** Undefined if `by` is `silent`. */
+      readonly proof: Proof | undefined;
+      /** Time from the detection of the death to the revocation, by our clock. */
+      readonly tookMs: number;
+    }
+  | (LockRef & {
+      readonly type: 'settled';
+      /** The new holders; none if the lock was deleted. */
+      readonly holders: readonly Pick<Entry, 'id' | 'session'>[];
+      /** The dead session that was removed; undefined if the session was missing. */
+      readonly session: SessionRef | undefined;
+      readonly proof: Proof | undefined;
+      /** Whether the dead session held the lock. If not, it waited. */
+      readonly held: boolean;
+      readonly tookMs: number;
+    })
+  | {
+      /** The operator released the election Lease of a dead leader. */
+      readonly type: 'released';
+      readonly namespace: string;
+      readonly lease: string;
+      readonly leaseUid: string;
+      readonly proof: TermEnd;
+      readonly tookMs: number;
+    }
+  | {
+      /** The leader label was set on a Pod or removed from it. */
+      readonly type: 'leader-label';
+      readonly change: 'set' | 'removed';
+      readonly namespace: string;
+      readonly pod: string;
+      readonly election: string;
+    }
+  /** A lock was granted after a long wait. */
+  | (LockRef & {
+      readonly type: 'acquired';
+      readonly session: string;
+      readonly pod: PodRef | undefined;
+      readonly waitedMs: number;
+    })
+  /** A holder lost a lock without releasing it. If the operator took the lock, the report is `settled` instead. */
+  | (LockRef & {
+      readonly type: 'lost';
+      /**
+       * `expired`: the session was not renewed for a TTL, and a waiter revoked it. `ended`: the supervisor reported
+       * that the process exited. `stolen`: another client removed the holder.
+       */
+      readonly how: 'expired' | 'ended' | 'stolen';
+      /** The field manager of the write that removed the holder; empty if unknown. */
+      readonly by: string;
+      readonly session: SessionRef;
+      readonly pod: PodRef | undefined;
+      readonly holders: readonly Pick<Entry, 'id' | 'session'>[];
+    })
+  | (LockRef & {
+      readonly type: 'stuck';
+      /** Name of the session at the head of the queue. */
+      readonly session: string;
+      readonly pod: PodRef | undefined;
+      readonly waiting: number;
+      readonly standsMs: number;
+      readonly behind: StuckBehind;
+      readonly holder: string | undefined;
+    })
+  /**
+   * A holder's container has terminated, but the clocks of its node and of the API server disagree. The Lease is left
+   * to expire.
+   */
+  | {
+      readonly type: 'doubtful';
+      readonly namespace: string;
+      readonly lease: string;
+      readonly holder: string;
+      readonly why: Doubt;
+      readonly proof: ContainerEnd;
+    }
+  | { readonly type: 'deleted'; readonly session: SessionRef }
+  | { readonly type: 'failed'; readonly what: string; readonly error: unknown }
+  | {
+      readonly type: 'orphan';
+      readonly namespace: string;
+      readonly lease: string;
+      readonly holder: string;
+      readonly silentMs: number;
+    };
+
+export type Reporter = (report: Report) => void;
+
+/** Builds the report for a Lease whose holder's container has terminated while the clocks disagree. */
+export function doubtAbout({ metadata, spec }: Lease, why: Doubt, proof: ContainerEnd): Report {
+  const { namespace = '', name: lease } = metadata;
+  const holder = spec?.holderIdentity ?? '';
+  return { type: 'doubtful', namespace, lease, holder, why, proof };
+}
+
+const MAX_REMEMBERED = 5_000;
+
+/**
+ * Wraps a reporter so that each `doubtful` report passes only once. The operator finds the same case in every
+ * reconcile.
+ */
+export function deduplicateDoubts(report: Reporter): Reporter {
+  const reported = new Set<string>();
+  return (one) => {
+    if (one.type === 'doubtful') {
+      const key = `${one.namespace}/${one.lease} ${one.holder} ${one.proof.containerID}`;
+      if (reported.has(key)) return;
+      if (reported.size >= MAX_REMEMBERED) reported.clear();
+      reported.add(key);
+    }
+    report(one);
+  };
+}

@@ -1,0 +1,147 @@
+import { leaseApi, type LeaseApi } from '../kube/lease/lease-api.ts';
+import type { Requests } from '../kube/transport/transport.ts';
+import type { Election } from '../primitives/election/election.ts';
+import type { Clock, Random } from '../util/clock.ts';
+import { Cache } from './cache/cache.ts';
+import type { Controller } from './controllers/controller.ts';
+import {
+  GarbageCollector,
+  type SessionSweep,
+} from './controllers/garbage-collection/garbage-collector.ts';
+import { LeaderLabelController } from './controllers/leader-labels/leader-label-controller.ts';
+import { LockEventController } from './controllers/lock-events/lock-event-controller.ts';
+import { LockController } from './controllers/locks/lock-controller.ts';
+import { Settler } from './controllers/locks/settler.ts';
+import { SessionController } from './controllers/sessions/session-controller.ts';
+import { TermController } from './controllers/terms/term-controller.ts';
+import { deduplicateDoubts, type Reporter } from './events/report.ts';
+import { holderPatterns } from './proofs/holder-identity.ts';
+import type { Context } from './context.ts';
+
+const REQUEST_DEADLINE_MS = 5_000;
+
+export interface ManagerOptions {
+  readonly requests: Requests;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly report: Reporter;
+  /** Namespaces to watch; all if undefined. */
+  readonly namespaces: readonly string[] | undefined;
+  /** Patterns of holder identities; those of well-known libraries if undefined. */
+  readonly patterns?: readonly RegExp[] | undefined;
+  /** Whether to label the Pods of leaders. The default is `false`. */
+  readonly leaderLabel?: boolean | undefined;
+  /** Report a queue that has not moved for this many TTLs; never if 0. */
+  readonly stuckAfter: number;
+}
+
+/**
+ * Runs the informers on every replica, and the controllers on the replica that is the leader. {@link run} is the
+ * operator's main loop.
+ */
+export class Operator {
+  readonly cache: Cache;
+  readonly #garbageCollector: GarbageCollector;
+  /** Returns the controllers for one term as leader, in the order in which they start. */
+  readonly #controllers: () => Controller[];
+
+  constructor(options: ManagerOptions) {
+    const report = deduplicateDoubts(options.report);
+    const namespaces = options.namespaces ?? [undefined];
+    this.cache = new Cache({ ...options, namespaces, report });
+    const context = createContext(options, this.cache, namespaces, report);
+
+    // These controllers keep their state from one term to the next. The others are created for each term.
+    const sessions = new SessionController(context);
+    const garbageCollector = new GarbageCollector(context, sessions);
+    const lockEvents = new LockEventController(context);
+    this.#garbageCollector = garbageCollector;
+
+    // To add a controller, create a folder in `controllers` and add one line here.
+    this.#controllers = () => [
+      new LockController(context),
+      sessions,
+      new TermController(context),
+      ...(options.leaderLabel ? [new LeaderLabelController(context)] : []),
+      garbageCollector,
+      lockEvents,
+    ];
+  }
+
+  /** The result of the last sweep of sessions that this replica made as the leader. */
+  get lastSweep(): SessionSweep {
+    return this.#garbageCollector.lastSweep;
+  }
+
+  /**
+   * Starts the informers, campaigns in the election, and runs the controllers during each term as leader. Resigns and
+   * resolves when the signal aborts.
+   *
+   * @param onLeadership - called when this replica starts or stops leading
+   */
+  async run(
+    election: Election,
+    onLeadership: (isLeader: boolean) => void,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const stopInformers = new AbortController();
+    const informersFailed = new AbortController();
+    const informers = this.watch(stopInformers.signal);
+    // After an unexpected error in an informer, shut down cleanly so that another replica takes over.
+    informers.catch(() => informersFailed.abort());
+    const runTerm = async (term: { signal: AbortSignal }): Promise<void> => {
+      onLeadership(true);
+      try {
+        await this.lead(term.signal);
+      } finally {
+        onLeadership(false);
+      }
+    };
+    try {
+      await election.run(runTerm, { signal: AbortSignal.any([signal, informersFailed.signal]) });
+    } finally {
+      stopInformers.abort();
+    }
+    await informers;
+  }
+
+  /** Keeps the cache up to date until the signal aborts. Standby replicas do so too, to take over with a warm cache. */
+  watch(signal: AbortSignal): Promise<void> {
+    return this.cache.run(signal);
+  }
+
+  /** Waits for the cache to sync, then runs all controllers until the signal aborts. */
+  async lead(signal: AbortSignal): Promise<void> {
+    await this.cache.waitForSync(signal);
+    await Promise.all(this.#controllers().map((controller) => controller.run(signal)));
+  }
+}
+
+function createContext(
+  { requests, clock, random, patterns = holderPatterns() }: ManagerOptions,
+  { pods, locks: lockStore, holderChanges, stuck }: Cache,
+  namespaces: Context['namespaces'],
+  report: Reporter,
+): Context {
+  const apis = new Map<string, LeaseApi>();
+  const apiOf = (namespace: string): LeaseApi => {
+    const api = apis.get(namespace) ?? leaseApi(requests, namespace, REQUEST_DEADLINE_MS);
+    apis.set(namespace, api);
+    return api;
+  };
+  const settler = new Settler({ apiOf, clock, lockStore, report });
+  return {
+    requests,
+    apiOf,
+    clock,
+    random,
+    namespaces,
+    patterns,
+    pods,
+    lockStore,
+    holderChanges,
+    stuck,
+    settler,
+    report,
+  };
+}

@@ -1,0 +1,264 @@
+import { CONTAINER_ANNOTATION, type Lease } from '../../protocol/lease.ts';
+import { heartbeat, isBlank, isSession, renewedAtServer } from '../../protocol/session-lease.ts';
+import type { ObservedContainer, ObservedPod, Termination } from '../cache/observed-pod.ts';
+
+/** The termination of a container, as the kubelet reports it. */
+export interface ContainerEnd {
+  readonly pod: string;
+  readonly podUid: string;
+  readonly container: string;
+  readonly containerID: string;
+  readonly reason: string;
+  readonly exitCode: number | undefined;
+  /** By the node's clock, in milliseconds since the epoch. */
+  readonly finishedAt: number;
+}
+
+/** The evidence that the process of a session is dead. It is logged with each revocation. */
+export interface Proof extends ContainerEnd {
+  /** By the node's clock, in milliseconds since the epoch. */
+  readonly sessionStart: number;
+}
+
+export type Verdict = Judgement & { readonly proof: Proof };
+
+/** Facts about a session that are not in its Lease. */
+interface SessionFacts {
+  /** The server's clock when it returned the session. Undefined if unknown. */
+  readonly serverTime: number | undefined;
+  /** The longest known TTL of the session, in milliseconds. */
+  readonly ttl: number;
+}
+
+/** Maximum assumed latency of the request that created or renewed a session. */
+const LATENCY_MS = 10_000;
+
+/**
+ * Decides whether a container termination proves that a session's process is dead. The session must refer to this Pod
+ * and container, and must have started while that container was running. Returns undefined if anything is unclear; the
+ * session then expires by its TTL.
+ *
+ * The session's start and the container's end both come from the node's clock. The kubelet truncates the end to the
+ * second, so a session that started after the termination never appears to have started before it, unless the clock was
+ * set back in between. {@link judge} detects that case from the API server's timestamps.
+ */
+export function verdictOn(
+  pod: ObservedPod,
+  session: Lease,
+  { serverTime, ttl }: SessionFacts,
+): Verdict | undefined {
+  const since = endOfSession(pod, session);
+  if (!since) return undefined;
+  const { proof, ends } = since;
+  // A revoked session is dead, no matter which client revoked it.
+  if (isBlank(session)) return { kind: 'dead', isObserved: true, proof };
+  const { metadata, spec } = session;
+  const created = Date.parse(metadata.creationTimestamp ?? '');
+  const renewTime = Date.parse(spec?.renewTime ?? '');
+  const renewedAt = renewedAtServer(session);
+  if (Number.isNaN(created) || Number.isNaN(renewTime) || renewedAt === undefined) return undefined;
+  if (!agree(proof.sessionStart, created, LATENCY_MS)) {
+    return { kind: 'doubtful', why: 'beginning', proof };
+  }
+  const judgement = judge({
+    ends,
+    seen: created,
+    mayBeSameSecond: false,
+    renewTime,
+    renewedAt,
+    latency: LATENCY_MS,
+    serverTime,
+    silence: timeToRenew(ttl),
+  });
+  return judgement && { ...judgement, proof };
+}
+
+/**
+ * Whether the session's process may be in a container of the Pod that is still running. Returns true if in doubt.
+ * `false` does not prove that the process is dead.
+ */
+export function mayRunIn(pod: ObservedPod, session: Lease): boolean {
+  const renewTime = Date.parse(session.spec?.renewTime ?? '');
+  // A container that started after the last renewal belongs to another process.
+  const mayBeIn = ({ mayRun, runsSince }: ObservedContainer): boolean =>
+    mayRun && !(runsSince > renewTime);
+  const name = session.metadata.annotations?.[CONTAINER_ANNOTATION];
+  const [named, another] = pod.containers.filter((one) => one.name === name);
+  if (named && !another) return mayBeIn(named);
+  return pod.containers.some((one) => !one.isInit && mayBeIn(one));
+}
+
+/** The time within which a live process renews a Lease with this TTL, in milliseconds. */
+export function timeToRenew(ttl: number): number {
+  return ttl / 3 + ttl / 10;
+}
+
+/**
+ * Returns the termination of the container in which the session started. It uses only the node's clock, so it is not
+ * yet proof.
+ */
+export function endOfSession(
+  pod: ObservedPod,
+  session: Lease,
+): { readonly proof: Proof; readonly ends: readonly Termination[] } | undefined {
+  if (!isSession(session) || session.metadata.namespace !== pod.namespace) return undefined;
+  const owners = session.metadata.ownerReferences ?? [];
+  if (owners.length !== 1 || owners[0]?.kind !== 'Pod' || owners[0].uid !== pod.uid) {
+    return undefined;
+  }
+  const sessionStart = Date.parse(session.spec?.acquireTime ?? '');
+  if (Number.isNaN(sessionStart)) return undefined;
+  const since = endSince(pod, session.metadata.annotations?.[CONTAINER_ANNOTATION], sessionStart);
+  return since && { proof: { ...since.end, sessionStart }, ends: since.ends };
+}
+
+interface Ending {
+  readonly end: ContainerEnd;
+  /** All container runs that the process may have been in. */
+  readonly ends: readonly Termination[];
+}
+
+/**
+ * Finds the container that was running at `start` and has since terminated.
+ *
+ * @param container - the container's name; if undefined, all containers of the Pod must have terminated
+ * @param start - by the node's clock
+ */
+export function endSince(
+  pod: ObservedPod,
+  container: string | undefined,
+  start: number,
+): Ending | undefined {
+  if (container !== undefined) {
+    const [named, another] = pod.containers.filter((one) => one.name === container);
+    return named && !another ? endOfRun(pod, named, start) : undefined;
+  }
+  // Init containers can be ignored: they terminate before the other containers start.
+  const mainContainers = pod.containers.filter(({ isInit }) => !isInit);
+  const ends: Termination[] = [];
+  for (const { terminations } of mainContainers) {
+    const [latest] = terminations;
+    if (latest === undefined || start >= latest.finishedAt) return undefined;
+    ends.push(latest);
+  }
+  const during = mainContainers.flatMap((one) => endOfRun(pod, one, start) ?? []);
+  const [last] = during.toSorted((a, b) => b.end.finishedAt - a.end.finishedAt);
+  return last && { ...last, ends };
+}
+
+/** Returns the termination of the container run that includes the time `start`. */
+function endOfRun(
+  { name: pod, uid: podUid }: ObservedPod,
+  { name: container, terminations }: ObservedContainer,
+  start: number,
+): Ending | undefined {
+  const run = terminations.find((one) => isDuring(start, one));
+  if (!run) return undefined;
+  const { containerID, reason, exitCode, finishedAt } = run;
+  const end = { pod, podUid, container, containerID, reason, exitCode, finishedAt };
+  return { end, ends: [run] };
+}
+
+/** Whether the session started in this run of the container, and not in a later one. */
+function isDuring(start: number, { startedAt, finishedAt }: Termination): boolean {
+  return startedAt <= start && start < finishedAt;
+}
+
+/**
+ * The moment at which the clocks of the node and the API server disagreed, so that a termination proves nothing: the
+ * Lease's creation, its last renewal, or the container's termination.
+ */
+export type Doubt = 'beginning' | 'renewal' | 'end';
+
+/** The conclusion from container terminations about a process that renews a Lease. */
+export type Judgement =
+  | {
+      readonly kind: 'dead';
+      /**
+       * Whether the watch delivered the first report of the termination. If not, the proof also needs missed renewals.
+       */
+      readonly isObserved: boolean;
+    }
+  /** The last renewal is too recent to decide. Check again after `wait` milliseconds. */
+  | { readonly kind: 'early'; readonly wait: number }
+  | { readonly kind: 'doubtful'; readonly why: Doubt };
+
+/** Servers and kubelets truncate times to seconds. */
+const RESOLUTION_MS = 1_000;
+/** How far a node's clock may be ahead of the server's. */
+const MAX_AHEAD_MS = 2_000;
+
+/**
+ * Whether a timestamp that a process wrote is consistent with the time at which the API server stored it.
+ *
+ * @param latency - the maximum assumed request latency, in milliseconds
+ */
+function agree(written: number, stored: number, latency: number): boolean {
+  return written <= stored + MAX_AHEAD_MS && written >= stored - latency;
+}
+
+/**
+ * Decides whether a process is dead, from the terminations of its possible containers and from the clocks of node and
+ * API server. The node's clock alone proves nothing: if it was set back, a process that started after the termination
+ * appears to have started before it.
+ */
+export function judge(evidence: {
+  /** The container runs that the process may have been in. All of them have ended. */
+  readonly ends: readonly Termination[];
+  /** A time at which the process was certainly running, by the API server's clock, truncated to seconds. */
+  readonly seen: number;
+  /** Whether the container may have ended in the same second as `seen`. */
+  readonly mayBeSameSecond: boolean;
+  /** When the process last renewed, by the node's clock. */
+  readonly renewTime: number;
+  /** When the server stored that renewal, by its own clock. */
+  readonly renewedAt: number;
+  readonly latency: number;
+  /** The API server's time when it returned the Lease. Undefined if unknown. */
+  readonly serverTime: number | undefined;
+  /** How long the process must not have renewed, if the operator missed the first report of the termination. */
+  readonly silence: number;
+}): Judgement | undefined {
+  const { ends, seen, renewTime, renewedAt, serverTime } = evidence;
+  if (!agree(renewTime, renewedAt, evidence.latency)) return { kind: 'doubtful', why: 'renewal' };
+  const last = Math.max(...ends.map(({ finishedAt }) => finishedAt));
+  // `finishedAt` is truncated to the second, so the real termination may be up to a second later.
+  if (renewTime >= last + RESOLUTION_MS) return { kind: 'doubtful', why: 'end' };
+  const latest = evidence.mayBeSameSecond ? seen : seen + RESOLUTION_MS;
+  // The termination is not provably later than `seen`, for example in the same second. The clocks may still be correct.
+  if (ends.some(({ finishedAt }) => finishedAt < latest)) return undefined;
+  const isObserved = ends.every(
+    ({ finishedAt, reportedAt }) =>
+      reportedAt !== undefined && latest <= reportedAt && finishedAt <= reportedAt + RESOLUTION_MS,
+  );
+  if (isObserved) return { kind: 'dead', isObserved };
+  if (serverTime === undefined) return undefined;
+  if (last > serverTime + RESOLUTION_MS) return { kind: 'doubtful', why: 'end' };
+  const left = evidence.silence + RESOLUTION_MS - (serverTime - renewedAt);
+  if (left < 0) return { kind: 'dead', isObserved };
+  return Number.isFinite(left) ? { kind: 'early', wait: left + RESOLUTION_MS } : undefined;
+}
+
+/**
+ * Guards a write against renewals that were stored after the proof. One renewal may have been in flight when the
+ * process died, so the proof is checked again. After a second renewal the process counts as alive, regardless of
+ * timestamps.
+ *
+ * @param read - the Lease that the proof is based on
+ * @param isProven - rechecks the proof. It cannot rely on missed renewals, because the API server's time is unknown
+ * @returns a predicate to call with the current Lease before each write: true if the process still counts as dead
+ */
+export function exceptOneRenewal(
+  read: Lease,
+  isProven: (renewed: Lease) => boolean,
+): (now: Lease) => boolean {
+  const { uid = '' } = read.metadata;
+  let beat = heartbeat(read, uid);
+  let renewals = 0;
+  return (now) => {
+    if (heartbeat(now, uid) === beat) return true;
+    beat = heartbeat(now, uid);
+    renewals += 1;
+    return renewals === 1 && isProven(now);
+  };
+}

@@ -1,0 +1,113 @@
+import { invalid, textOf, type LeaseholdError } from '../../util/errors.ts';
+import type { ObservedPod } from '../cache/observed-pod.ts';
+
+/** The Pods of a namespace, and the other data needed to map a holder identity to its Pod. */
+export interface KnownPods {
+  /** Existing Pods, and the deleted Pods that the operator remembers. */
+  readonly pods: readonly ObservedPod[];
+  readonly isPresent: (uid: string) => boolean;
+  /** Pods in the other namespaces that the operator watches. */
+  readonly elsewhere: readonly ObservedPod[];
+  /** Names of the nodes that Pods run on. */
+  readonly nodes: ReadonlySet<string>;
+}
+
+interface NamedHolder {
+  /** The name or hostname of the Pod. */
+  readonly pod: string;
+  /** The part that may be unique to the process; empty if there is none. */
+  readonly unique: string;
+}
+
+/** Longer identities are not matched, which bounds the cost of the regular expressions. Pod names are shorter. */
+const MAX_IDENTITY_LENGTH = 512;
+
+/**
+ * The identity formats of well-known libraries. The group `pod` is the Pod's name or hostname. The optional group
+ * `unique` is a suffix that each process generates at startup.
+ */
+const KNOWN_PATTERNS: readonly RegExp[] = [
+  // controller-runtime and the Kubernetes control plane: `<pod>_<UUID>`.
+  /^(?<pod>[a-z0-9.-]+)_(?<unique>[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})$/,
+  // leasehold: `<pod>_<8 hex digits>`.
+  /^(?<pod>[a-z0-9.-]+)_(?<unique>[0-9a-f]{8})$/,
+  // cert-manager's controller.
+  /^(?<pod>[a-z0-9.-]+)-external-cert-manager-controller$/,
+  // CSI sidecars, ingress-nginx, Kyverno, Argo Workflows: the hostname or the name of the Pod alone.
+  /^(?<pod>[a-z0-9.-]+)$/,
+];
+
+/**
+ * The patterns that identities are matched with: the given ones first, then those of well-known libraries.
+ *
+ * @param given - regular expressions with a group `pod`, and a group `unique` if a part is unique to the process
+ * @throws LeaseholdError `INVALID_ARGUMENT`
+ */
+export function holderPatterns(given: readonly string[] = []): readonly RegExp[] {
+  return [...given.map(pattern), ...KNOWN_PATTERNS];
+}
+
+function pattern(source: string): RegExp {
+  const invalidPattern = (why: string): LeaseholdError =>
+    invalid(
+      `the holder pattern ${JSON.stringify(source)} ${why}; an example: ^(?<pod>[a-z0-9.-]+)_(?<unique>[0-9a-f-]{36})$`,
+    );
+  if (!source.includes('(?<pod>')) throw invalidPattern('has no group named pod');
+  try {
+    return new RegExp(source, 'u');
+  } catch (error) {
+    throw invalidPattern(`is not a valid regular expression (${textOf(error)})`);
+  }
+}
+
+/** The Pods that an identity may belong to. */
+interface Holders {
+  readonly candidates: readonly ObservedPod[];
+  /** Pods of other namespaces, which may hold Leases here, too. */
+  readonly elsewhere: readonly ObservedPod[];
+  /** Whether the identity belongs to a single process. */
+  readonly isUnique: boolean;
+}
+
+/**
+ * Finds the Pods that may have written this identity into a Lease. Returns none if the identity is a node name, because
+ * any process in the host network has that hostname.
+ */
+export function holdersOf(
+  identity: string,
+  { pods, elsewhere, nodes }: KnownPods,
+  patterns: readonly RegExp[],
+): Holders {
+  const named = namedHolder(identity, patterns);
+  if (!named || nodes.has(named.pod)) return { candidates: [], elsewhere: [], isUnique: false };
+  const matches = ({ name, hostname, longHostname }: ObservedPod): boolean =>
+    name === named.pod ||
+    hostname === named.pod ||
+    (longHostname !== undefined && named.pod.startsWith(longHostname));
+  const candidates = pods.filter(matches);
+  const isOfPod =
+    [...pods, ...elsewhere].some(({ uid }) => contains(uid, named.unique)) ||
+    candidates.some(({ name, hostname = '' }) => {
+      return contains(name, named.unique) || contains(hostname, named.unique);
+    });
+  const isUnique = named.unique !== '' && !isOfPod;
+  return { candidates, elsewhere: elsewhere.filter(matches), isUnique };
+}
+
+/**
+ * Substring test that ignores dashes and case. Detects a "unique" part that is derived from the Pod, and so is shared
+ * by all its processes.
+ */
+function contains(text: string, part: string): boolean {
+  const plain = (one: string): string => one.replaceAll('-', '').toLowerCase();
+  return plain(text).includes(plain(part));
+}
+
+function namedHolder(identity: string, patterns: readonly RegExp[]): NamedHolder | undefined {
+  if (identity.length > MAX_IDENTITY_LENGTH) return undefined;
+  for (const known of patterns) {
+    const { pod, unique = '' } = known.exec(identity)?.groups ?? {};
+    if (pod) return { pod, unique };
+  }
+  return undefined;
+}
