@@ -205,7 +205,7 @@ function servedLocks(
       }
     },
 
-    async held(run, name, { ask, attempt }) {
+    async held(run, name, { ask, attempt, force }) {
       const told = await findServed(server, name);
       const record = told && factsOfServed(told, { namespace, server: server.name }, new Map());
       const [entry, ...others] = (record?.holders ?? []).filter(
@@ -238,7 +238,10 @@ function servedLocks(
                 take: () => take(server, name, entry, record.holders),
               },
         nobody: `nobody holds lock ${name} of server ${server.name}${by} in namespace ${namespace}`,
-        elsewhere: () => sayElsewhere(['release', name, ...(ask ? ['--ask'] : [])], cluster, flags),
+        elsewhere() {
+          const how = ask ? ['--ask'] : force ? ['--force'] : [];
+          return sayElsewhere(['release', name, ...how], cluster, flags);
+        },
         async note(notice) {
           const found = foundBy(await run.workshop.api.get(service), `lock server ${server.name}`);
           if (!found) return false;
