@@ -5,80 +5,80 @@ import { MARGIN } from '../protocol/validity.ts';
 import type { Held, Leasehold } from '../index.ts';
 import { Hold } from '../primitives/lock/held.ts';
 
-/** How long a program that has lost its connection has to come back. */
+/** How long a waiting program has to reconnect before it loses its place in the queue. */
 const ABSENCE_MS = 5_000;
 
 const UNDELIVERED = new Error('the program had left before the sidecar could respond');
 
-/** A lock, a term of an election or a run of a job, as the library has granted it. */
+/** A lock, an election term or a job run that the library has granted. */
 export interface Grant extends Pick<Held, 'fence' | 'validFor' | 'signal' | 'releaseRequested'> {
   /** Only for a run of a job. */
   readonly run?: { readonly tick: string; readonly tryNumber: number };
   /**
    * Never rejects.
    *
-   * @param failure - why the work has not finished; a job stores it as the outcome
+   * @param failure - why the work did not finish; a job stores it as the outcome
    */
   release(failure?: Error): Promise<void>;
 }
 
-/** What a program wants to hold. */
+/** Describes the lock, election or job that a program wants to acquire. */
 export interface Wish {
-  /** Tells the lock from others. */
+  /** Uniquely identifies the lock, election or job. */
   readonly lock: string;
-  /** In which way it is to be held: an id keeps to one. */
+  /** How the lock is to be held. All requests with one id must use the same mode. */
   readonly mode: string;
   /** How much longer the lock stays taken if the program stops renewing it. */
   readonly lockDelayMs?: number;
-  /** @param signal - ends the wait */
+  /** @param signal - cancels the wait */
   readonly acquire: (signal: AbortSignal) => Promise<Grant>;
 }
 
 /** The clock of the sidecar, and the TTL of its session. */
 export type Timing = Pick<Leasehold, 'clock' | 'ttlMs'>;
 
-/** What a program may rely on. */
+/** The guarantee that a response gives to the program. */
 export interface Promised {
   readonly fence: bigint;
   readonly run: Grant['run'];
-  /** For how many milliseconds from now. */
+  /** How many milliseconds from now the lock is guaranteed to be held. */
   readonly heldFor: number;
-  /** Why somebody asks for the lock. */
+  /** The reason of a pending release request, or null. */
   readonly releaseRequested: string | null;
 }
 
-/** What a program has by one id: a wait, and then a hold that it has to renew. */
+/** The state of one request id: the program first waits for the lock, then holds it and has to renew it. */
 export class Claim {
   readonly lock: string;
   readonly mode: string;
   readonly #clock: Clock;
   readonly #ttlMs: number;
-  /** Aborts when the program neither waits nor holds. */
+  /** Aborts when the program no longer waits for or holds the lock. */
   readonly #over = new AbortController();
-  /** Aborts when the sidecar is told to end. */
+  /** Aborts when the sidecar starts to shut down. */
   readonly #closing: AbortSignal;
   /** Rejects if the wait ends without the lock. */
   readonly #granted = Promise.withResolvers<undefined>();
-  /** Aborts when the grant is given back, which may be later than `over`. */
+  /** Aborts when the grant is released, which may be after the claim has ended. */
   readonly #released = new AbortController();
   readonly #lockDelayMs: number;
   #held: Grant | undefined;
   #releasing: Promise<void> | undefined;
-  /** How many requests wait for the lock. */
+  /** How many HTTP requests are waiting for the lock. */
   #asking = 0;
   /** How long the lock is held without a renewal. */
   #holdMs = 0;
-  /** When the claim ends if nobody renews it: never before `#promisedUntil`. */
+  /** When the claim expires unless it is renewed. Never before `#promisedUntil`. */
   #until = Infinity;
   #cancelEnd: () => void = () => undefined;
-  /** Until when the program relies on an answer. */
+  /** Until when earlier responses guarantee the lock to the program. */
   #promisedUntil = 0;
-  /** When work that was told to stop at the end of a promise has had its margin. */
+  /** The end of the last guarantee plus a safety margin. By then the program's work must have stopped. */
   #stoppedBy = 0;
-  /** The requests for its release of which the program was told. */
+  /** The release requests that have already been reported to the program. */
   readonly #told = new Set<AbortSignal>();
 
-  /** @param closing - aborts when the sidecar is told to end */
+  /** @param closing - aborts when the sidecar starts to shut down */
   constructor(
     { lock, mode, lockDelayMs = 0, acquire }: Wish,
     { clock, ttlMs }: Timing,
@@ -90,34 +90,34 @@ export class Claim {
     this.#clock = clock;
     this.#ttlMs = ttlMs;
     this.#closing = closing;
-    // Perhaps nobody asks for it.
+    // Avoid an unhandled rejection if no request is waiting.
     this.#granted.promise.catch(() => undefined);
     acquire(this.over)
       .then((held) => this.#begin(held))
-      // Also if it is lost at once.
+      // Also handles a lock that is lost right after it was granted.
       .catch((error: unknown) => this.#end(asError(error)));
   }
 
-  /** Its reason is an error for the program. */
+  /** Aborts when the claim ends. Its reason is the error to return to the program. */
   get over(): AbortSignal {
     return this.#over.signal;
   }
 
-  /** Aborts when the claim keeps nobody else out any more. */
+  /** Aborts when the claim no longer blocks other processes. */
   get released(): AbortSignal {
     return this.#released.signal;
   }
 
-  /** Whether any answer has said that the program holds the lock. */
+  /** Whether any response has confirmed to the program that it holds the lock. */
   get wasPromised(): boolean {
     return this.#promisedUntil > 0;
   }
 
   /**
-   * Resolves when the program holds the lock, for so long from then.
+   * Resolves when the program holds the lock, which it then keeps for `holdMs`.
    *
-   * @param gone - aborts when the connection is lost. If the program does not come back, its wait ends.
-   * @throws the reason of `over` or `gone`
+   * @param disconnected - aborts when the connection is lost. The wait ends unless the program reconnects.
+   * @throws the reason of `over` or `disconnected`
    */
   async granted(holdMs: number, gone: AbortSignal): Promise<void> {
     if (this.#held) {
@@ -138,7 +138,7 @@ export class Claim {
   }
 
   /**
-   * Holds the lock for so long from now, unless the sidecar is about to end.
+   * Extends the hold to `holdMs` from now, unless the sidecar is shutting down.
    *
    * @throws LeaseholdError as {@link promise}
    */
@@ -149,9 +149,9 @@ export class Claim {
   }
 
   /**
-   * What the program is told now. The lock is not released before that is over.
+   * Returns the guarantee for a response. The lock is not released before that guarantee expires.
    *
-   * @throws LeaseholdError `LOST`, `EXPIRED`, or `TIMEOUT` while it waits
+   * @throws LeaseholdError `LOST`, `EXPIRED`, or `TIMEOUT` if the claim is still waiting
    */
   promise(): Promised {
     const now = this.#clock.now();
@@ -159,7 +159,7 @@ export class Claim {
     const { fence, run } = held;
     const heldFor = Math.min(this.#until - now, held.validFor);
     this.#promisedUntil = Math.max(this.#promisedUntil, now + heldFor);
-    // A short `hold` acts as the validity of a shorter TTL.
+    // For a short `hold`, use the margin of a TTL whose validity is as long as that hold.
     const margin = MARGIN * Math.min(this.#ttlMs, this.#holdMs / (1 - MARGIN));
     this.#stoppedBy = Math.max(this.#stoppedBy, now + heldFor + margin);
     if (held instanceof Hold) held.promisedUntil = this.#promisedUntil;
@@ -171,9 +171,9 @@ export class Claim {
   }
 
   /**
-   * Resolves when the lock is lost or somebody asks for it, or after this time.
+   * Long poll: resolves when the lock is lost or its release is requested, or after `waitMs`.
    *
-   * @throws LeaseholdError as {@link promise}; the reason of `gone`
+   * @throws LeaseholdError as {@link promise}; the reason of `disconnected`
    */
   async news(waitMs: number, gone: AbortSignal): Promise<void> {
     const requests = [this.#current().releaseRequested, this.#closing];
@@ -184,7 +184,7 @@ export class Claim {
     if (gone.aborted) throw reasonOf(gone);
   }
 
-  /** The sidecar is about to end: ends the claim when the program relies on no answer any more. */
+  /** Called on shutdown. Ends the claim as soon as the guarantees of earlier responses have expired. */
   close(): void {
     if (this.over.aborted) return;
     if (this.#held) this.#endAt(this.#promisedUntil);
@@ -192,7 +192,7 @@ export class Claim {
   }
 
   /**
-   * Ends the claim and releases the grant at once, because the program says that its work has stopped.
+   * Ends the claim and releases the grant immediately, because the program reports that its work has stopped.
    *
    * @param reason - the error for later requests with this id
    * @param failure - see {@link Grant.release}
@@ -238,11 +238,11 @@ export class Claim {
     this.#held = held;
     held.signal.addEventListener('abort', () => this.#end(reasonOf(held.signal)));
     this.#granted.resolve(undefined);
-    // Otherwise the program has to come back before its wait would have ended.
+    // If no request is waiting, keep the reconnect deadline: the program has to return before it.
     if (this.#asking > 0) this.renew();
   }
 
-  /** The hold, if it is not over. */
+  /** Returns the grant, or throws if the claim has ended or is still waiting. */
   #current(): Grant {
     const held = this.#held;
     // The timer may be late.
@@ -270,7 +270,7 @@ export class Claim {
   }
 }
 
-/** Most locks are never asked for: without a look at their signals, these are never made. */
+/** Avoids reading `releaseRequested` of a `Hold`: the signal is created lazily, and most locks never need it. */
 function isAskedFor(held: Grant): boolean {
   return held instanceof Hold ? held.isAskedFor : held.releaseRequested.aborted;
 }

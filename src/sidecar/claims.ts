@@ -4,20 +4,20 @@ import { onceEach } from '../util/once-each.ts';
 import { Claim, type Timing, type Wish } from './claim.ts';
 import { Refusal } from './refusal.ts';
 
-/** How many programs can wait and hold at a time. */
+/** The maximum number of concurrent claims, waiting or holding. */
 const MOST_CLAIMS = 1_000;
-/** How many ids are remembered after their hold, so that a late request does no harm to another one. */
+/** How many finished ids are remembered, so that a late request cannot affect another hold. */
 const MOST_USED = 10_000;
 /** For how long a `DELETE` cancels a `POST` that arrives after it. */
 const CANCELLATION_MS = 30_000;
 
-/** One for all, as it takes time to make an error, and memory to remember its text for each id. */
+/** A shared instance: creating an error is slow, and keeping a message for each id costs memory. */
 const RELEASED = new LeaseholdError(
   'EXPIRED',
   'the lock was released by this id: use a new id for each lock',
 );
 
-/** Why a hold is over. An error would also keep its stack and its cause: more than a kilobyte. */
+/** Why a hold ended. Not an `Error`, whose stack and cause would take more than a kilobyte. */
 interface Ending {
   readonly code: LeaseholdErrorCode;
   readonly message: string;
@@ -30,13 +30,16 @@ export class Claims {
   readonly #timing: Timing;
   readonly #warn: (message: string) => void;
   readonly #claims = new Map<string, Claim>();
-  /** Why the holds of these ids are over, the oldest first. */
+  /** Why the hold of each finished id ended, oldest first. */
   readonly #used = new Map<string, Ending>();
-  /** The next one to forget. An iterator that began anew would pass thousands of deleted places each time. */
+  /** Yields the next id to evict. A new iterator would have to skip thousands of deleted slots each time. */
   readonly #oldest = this.#used.keys();
-  /** Ids whose last `POST` was rejected. A `DELETE` for one of them has overtaken nothing. */
+  /**
+   * Ids whose last `POST` was rejected. A `DELETE` for such an id cannot have overtaken a `POST`, so it cancels
+   * nothing.
+   */
   readonly #rejected = new Set<string>();
-  /** Its reason is why there are no more claims. */
+  /** Aborts on shutdown. Its reason is the error for new claims. */
   readonly #closing = new AbortController();
 
   constructor(timing: Timing, log: (message: string) => void) {
@@ -45,10 +48,10 @@ export class Claims {
   }
 
   /**
-   * Resolves when the program holds the lock: by a new claim, or by the one that it has made with the same id.
+   * Resolves when the program holds the lock. Reuses the existing claim if the id has one.
    *
-   * @param gone - aborts when the connection is lost
-   * @throws LeaseholdError as `acquire` of the library; `EXPIRED` and `LOST` if the id has served for another hold
+   * @param disconnected - aborts when the connection is lost
+   * @throws LeaseholdError as `acquire` of the library; `EXPIRED` or `LOST` if the id was used for an earlier hold
    */
   async acquire(id: string, wish: Wish, holdMs: number, gone: AbortSignal): Promise<Claim> {
     const claim = this.#claims.get(id) ?? this.#begin(id, wish);
@@ -69,20 +72,21 @@ export class Claims {
   }
 
   /**
-   * Ends the wait or releases the lock, if there is one.
+   * Cancels the wait or releases the lock, if the id has a claim.
    *
-   * @param failure - why the work has not finished
+   * @param failure - why the work did not finish
    */
   async release(id: string, lock: string, failure?: Error): Promise<void> {
     const releasing = this.#claims.has(id) && this.get(id, lock).release(RELEASED, failure);
-    // The POST, or a retry of it, may still be on its way. A script with a fixed id may instead clean up before its POST.
+    // Block the id, because the POST or a retry may still be in flight. Fixed ids are exempt: a script may send a
+    // DELETE to clean up before its POST.
     if (!this.#rejected.has(id) && !this.#endOf(id) && looksRandom(id)) {
       this.#remember(id, RELEASED, this.#timing.clock.now() + CANCELLATION_MS);
     }
     await releasing;
   }
 
-  /** Takes no new claims. Resolves when all are over and no program relies on an answer any more. */
+  /** Rejects new claims. Resolves when all claims have ended and the guarantees of all responses have expired. */
   async close(): Promise<void> {
     const reason = new LeaseholdError('CLOSED', 'the sidecar ends');
     this.#closing.abort(reason);
@@ -117,7 +121,7 @@ export class Claims {
     return claim;
   }
 
-  /** Why the hold of this id is over; undefined if it had none, or that was long ago. */
+  /** Returns why this id's hold ended, or undefined if the id is unused or has been forgotten. */
   #endOf(id: string): LeaseholdError | undefined {
     const ending = this.#used.get(id);
     if (!ending || this.#timing.clock.now() >= ending.until) return undefined;

@@ -40,7 +40,9 @@ export async function untilOtherLeads(
   }
 }
 
-/** Lets programs lead elections. The library has one candidate for each election, so they use it in turn. */
+/**
+ * Runs election campaigns for programs. The library has one candidate per election, so programs take turns using it.
+ */
 export class Elections {
   readonly #leasehold: Leasehold;
   /** For each election whose candidate is in use, the callbacks that start the next turns, in order. */
@@ -101,7 +103,9 @@ export class Elections {
     }
   }
 
-  /** @throws LeaseholdError if the API server cannot be asked: then it is unknown whether another process leads */
+  /**
+   * @throws LeaseholdError if the API server is unreachable, because it is then unknown whether another process leads
+   */
   async #untilTimeout(election: Election, timeout: number, signal: AbortSignal): Promise<void> {
     const { clock } = this.#leasehold;
     if (timeout === 0) return untilOtherLeads(election, clock, signal);
@@ -114,7 +118,7 @@ export class Elections {
     await untilOver(election.status({ signal }), limit.signal).finally(cancel);
   }
 
-  /** @throws the reason of `signal`; the caller then has no turn */
+  /** @throws the reason of `signal`; the caller then has not reserved the candidate */
   #waitForTurn(name: string, signal: AbortSignal): Promise<void> {
     const queue = this.#queues.get(name);
     return new Promise((resolve, reject) => {
@@ -130,7 +134,9 @@ function notElected(name: string): LeaseholdError {
   return new LeaseholdError('TIMEOUT', `somebody else leads election ${name}`);
 }
 
-/** The signal of a term aborts both for a loss and for a request to resign. A program has to tell them apart. */
+/**
+ * Splits the term's signal in two: it aborts both on loss and on a request to resign, which programs must distinguish.
+ */
 function grantOf(term: Leadership, onResigned: () => void): Grant {
   const lost = new AbortController();
   const asked = new AbortController();

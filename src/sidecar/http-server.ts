@@ -8,22 +8,22 @@ import type { PodGate } from './pod-gate.ts';
 import { readRequest, type Call } from './request.ts';
 import { Refusal, refused } from './refusal.ts';
 
-/** Pools of HTTP clients reuse connections for about a minute. */
+/** The connection pools of HTTP clients reuse idle connections for about a minute. */
 const KEEP_ALIVE_MS = 75_000;
-/** For answers that are on their way when the sidecar ends. */
+/** How long in-flight responses get to finish on shutdown. */
 const LAST_ANSWERS_MS = 1_000;
-/** Each program may have one that holds or waits, and one that waits for news. */
+/** The limit on concurrent requests. Each claim may have one that acquires or renews, and one long poll. */
 const MOST_REQUESTS = 2_500;
 
 export interface Answer {
   readonly status: number;
-  /** For programs that do not ask for text; undefined if there is only text. */
+  /** The body for clients that do not request `text/plain`. Undefined if the response is text only. */
   readonly json?: unknown;
   readonly text: string;
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-/** What is known of a request besides its parameters. */
+/** Information about a request other than its parameters. */
 export interface Request {
   /** By the clock of the sidecar. */
   readonly arrivedAt: number;
@@ -33,13 +33,13 @@ export interface Request {
 
 export type Handler = (call: Call, request: Request) => Answer | Promise<Answer>;
 
-/** Serves programs of this machine over HTTP. */
+/** Serves HTTP on the loopback addresses. */
 export class HttpServer {
   readonly #handle: Handler;
   readonly #gate: PodGate;
   readonly #clock: Clock;
   readonly #servers: Server[] = [];
-  /** How many requests have no answer yet. */
+  /** The number of requests in flight. */
   #answering = 0;
 
   constructor(handle: Handler, gate: PodGate, clock: Clock) {
@@ -58,14 +58,14 @@ export class HttpServer {
     try {
       await this.#listen('::1', chosen);
     } catch (error) {
-      // The machine has no IPv6.
+      // Ignore the error if the machine has no IPv6.
       const { code = '' } = error as NodeJS.ErrnoException;
       if (!['EADDRNOTAVAIL', 'EAFNOSUPPORT'].includes(code)) throw error;
     }
     return chosen;
   }
 
-  /** Resolves when all requests are answered. */
+  /** Resolves when all in-flight requests have finished. */
   async close(): Promise<void> {
     await Promise.all(
       this.#servers.map(async (server) => {
@@ -130,7 +130,7 @@ export class HttpServer {
   }
 }
 
-/** A web page could otherwise use the locks of everybody who opens it, also by a name that leads to this machine. */
+/** Rejects browser requests. Otherwise any web page could use the locks of its visitors, also through DNS rebinding. */
 function refuseBrowsers({
   host = '',
   origin,
@@ -154,7 +154,7 @@ async function textIn(request: IncomingMessage): Promise<string> {
   throw new Refusal(413, `the body is longer than ${String(MOST_BODY_BYTES)} bytes`);
 }
 
-/** Node has found no request that it could pass on. */
+/** Responds to a request that Node's HTTP parser has rejected. */
 function refuseUnreadable({ code }: NodeJS.ErrnoException, socket: Socket): void {
   if (!socket.writable) return;
   const isTooLong = code === 'HPE_HEADER_OVERFLOW';

@@ -4,7 +4,7 @@ import type { Leasehold, OnceOptions, ScheduledJob, Status } from '../index.ts';
 import { LiveRun } from '../primitives/schedule/live-run.ts';
 import type { Grant, Wish } from './claim.ts';
 
-/** The library retries without a limit while the API server cannot be reached. */
+/** Limits the start of a run, because the library retries forever while the API server is unreachable. */
 const START_TIMEOUT_MS = 20_000;
 const MAX_CACHED_JOBS = 100;
 
@@ -24,7 +24,7 @@ export function jobOf(name: string): string {
 export class Jobs {
   readonly #leasehold: Leasehold;
   readonly #log: (message: string) => void;
-  /** A job remembers the API server's clock, and for how long it has seen a run that does not end. */
+  /** Jobs are cached because each tracks the API server's clock, and how long it has observed an unfinished run. */
   readonly #cache = new Map<string, ScheduledJob>();
 
   constructor(leasehold: Leasehold, log: (message: string) => void) {
@@ -33,7 +33,7 @@ export class Jobs {
   }
 
   status(name: string): Promise<Status> {
-    // The status does not depend on the options, and stores nothing.
+    // These options are placeholders: `status` neither uses nor stores them.
     return this.#leasehold.job(name, { every: '1h', atMost: '1h' }).status();
   }
 
@@ -103,7 +103,7 @@ function grantOf(run: LiveRun, release: Grant['release']): Grant {
   const stop = new AbortController();
   run.signal.addEventListener('abort', () => {
     const reason = reasonOf(run.signal);
-    // To a program, `TIMEOUT` means that somebody else holds what it wants.
+    // Report `EXPIRED` instead: in the HTTP API, `TIMEOUT` means that another process holds the lock.
     const isTooLong = isLeaseholdError(reason, 'TIMEOUT');
     stop.abort(isTooLong ? new LeaseholdError('EXPIRED', reason.message) : reason);
   });
@@ -114,7 +114,7 @@ function grantOf(run: LiveRun, release: Grant['release']): Grant {
       return run.validFor;
     },
     signal: stop.signal,
-    // Nobody can ask a run to end.
+    // Runs do not support release requests, so this signal never aborts.
     releaseRequested: new AbortController().signal,
     release,
   };

@@ -33,18 +33,18 @@ export function httpAddress(text: string): HttpAddress {
     throw invalid(`--http must be an address such as :4040, 127.0.0.1:4040 or 4040, not ${text}`);
   }
   const host = match[1] ?? match[2];
-  // Node would choose the address of IPv6, which programs that ask 127.0.0.1 do not reach.
+  // Node would resolve `localhost` to the IPv6 address, which programs that connect to 127.0.0.1 cannot reach.
   return { port, host: host === 'localhost' ? '127.0.0.1' : host || undefined };
 }
 
 /**
- * The name of the leader that other programs are told. It is the name of this process only while this process leads,
- * as programs compare it with their own host name. So another leader in the same Pod or on the same host, such as this
- * container before its restart, has its full identity.
+ * Returns the leader name to report to programs. They compare it with their own host name, so it equals this process's
+ * name only while this process leads. Another leader in the same Pod or on the same host, such as this container before
+ * a restart, is therefore reported by its full identity.
  *
  * @param own - the identity of this candidate
- * @param seen - the identity in the Lease
- * @returns an empty string if nobody leads, or nobody knows
+ * @param observed - the identity in the Lease
+ * @returns an empty string if there is no leader, or the leader is unknown
  */
 export function leaderName(own: string, leads: boolean, seen: string | undefined): string {
   const ownName = processNameOf(own);
@@ -60,9 +60,9 @@ export type ElectionTimes = Pick<
 >;
 
 /**
- * How many milliseconds before the renew deadline a leader stops saying that it leads. A response at the deadline would
- * count until the very moment at which others take over, and leave nothing for different clock rates. The margin is that
- * of locks, unless that would leave a healthy leader too little time to renew.
+ * How many milliseconds before the renew deadline a leader stops reporting that it leads. A response sent at the
+ * deadline would be valid until the very moment when others take over, with no allowance for clock drift. The margin is
+ * the same as for locks, unless that would leave a healthy leader too little time to renew.
  */
 export function clockMargin({ leaseDuration, renewDeadline, retryPeriod }: ElectionTimes): number {
   return Math.min(leaseDuration * MARGIN, (renewDeadline - retryPeriod) / 2);
@@ -74,9 +74,9 @@ interface Answer {
   readonly body: string;
 }
 
-/** Tells other programs over HTTP who leads an election. See `leasehold elect --help`. */
+/** Reports the leader of an election to other programs over HTTP. See `leasehold elect --help`. */
 export class LeaderServer {
-  /** For how long a program relies on the answer that this process leads. */
+  /** How long a program may rely on a response that this process leads. */
   readonly #answerCounts: number;
   readonly #clockMargin: number;
   readonly #clock: Clock;
@@ -84,7 +84,7 @@ export class LeaderServer {
   #election: Election | undefined;
   /** The identity in the Lease. */
   #seen: string | undefined;
-  /** When a program was last told that this process leads. */
+  /** When a response last reported that this process leads. */
   #toldAt = Number.NEGATIVE_INFINITY;
   /** The term that is about to be resigned. */
   #draining: Leadership | undefined;
@@ -119,8 +119,8 @@ export class LeaderServer {
   }
 
   /**
-   * Follows who leads, until the client closes or `signal` aborts. If that is refused for good, the election itself
-   * fails, too.
+   * Tracks the leader until the client closes or `signal` aborts. Errors are only retried here: a permanent error also
+   * fails the election itself.
    */
   async follow(election: Election, signal?: AbortSignal): Promise<void> {
     this.#election = election;
@@ -139,15 +139,15 @@ export class LeaderServer {
   }
 
   /**
-   * The work of a term in which other programs lead: ends when none of them relies on an answer any more. The term is
-   * renewed until then.
+   * The callback for a term in which other programs do the work. It keeps the term alive until all responses that
+   * reported the leadership have expired.
    */
   readonly lead = async (term: Leadership): Promise<void> => {
     await firstAbort(term.signal);
     await this.drain(term);
   };
 
-  /** Stops saying that this term leads. Resolves when no program relies on an earlier response. */
+  /** Stops reporting this term as the leader. Resolves when all earlier responses have expired. */
   async drain(term: Leadership): Promise<void> {
     this.#draining = term;
     const left = this.#toldAt + this.#answerCounts - this.#clock.now();
@@ -189,7 +189,9 @@ export class LeaderServer {
     return this.#election ? leaderName(this.#election.identity, this.#leads(), this.#seen) : '';
   }
 
-  /** Whether this process leads, by its own clock, and was not asked to stop. The program that asks is told so. */
+  /**
+   * Whether this process leads by its own clock and has no request to stop. If so, records the time of the response.
+   */
   #leads(): boolean {
     const term = this.#election?.leadership;
     if (!term || term === this.#draining || term.signal.aborted) return false;

@@ -9,11 +9,12 @@ import { Refusal } from './refusal.ts';
 
 /** The defaults of the library. */
 const ELECTION_TIMES = { leaseDuration: 15_000, renewDeadline: 10_000, retryPeriod: 2_000 };
-/** A program that has not asked for so long has perhaps died. */
+/** The Pod leaves the election after this long without a poll, because its program may have died. */
 const UNASKED_MS = 30_000;
 /**
- * The same while the Pod leads, no program knows it, and none has polled a second time. If such terms lasted, Pods that
- * poll rarely would pass the lead around between their requests, and none of them would ever be told that it leads.
+ * A shorter idle timeout for a term that no program has learned of, while no program has polled a second time. Without
+ * it, Pods that poll rarely would pass the leadership around between their requests, and none would ever see itself
+ * lead.
  */
 const UNREPORTED_TERM_MS = 2_000;
 const MOST_ELECTIONS = 100;
@@ -22,7 +23,7 @@ const MOST_ELECTIONS = 100;
 class Candidacy {
   /** Resolves when this Pod has left the election. */
   readonly ended: Promise<void>;
-  /** The error of `run` of the election. */
+  /** The error with which the election's `run` failed. */
   failure: Error | undefined;
   readonly #server: LeaderServer;
   readonly #clock: Clock;
@@ -51,7 +52,7 @@ class Candidacy {
     const decided = linked([this.#decided.signal, signal]).signal;
     const otherLeads = untilOtherLeads(election, clock, decided);
     this.#outcome = unlessAborted(otherLeads, decided).finally(() => (this.#outcome = undefined));
-    // All requests may have been given up by the time that it rejects.
+    // Avoid an unhandled rejection if all requests have been cancelled by then.
     this.#outcome.catch(() => undefined);
   }
 
@@ -59,7 +60,7 @@ class Candidacy {
     return this.#leaving.signal.aborted;
   }
 
-  /** @throws LeaseholdError if the outcome cannot be read; the reason of `gone` */
+  /** @throws LeaseholdError if the outcome cannot be read; the reason of `disconnected` */
   async respond(gone: AbortSignal): Promise<Answer> {
     this.#pendingRequests += 1;
     this.#cancelLeave();
@@ -99,7 +100,7 @@ class Candidacy {
   }
 }
 
-/** Takes part in elections for as long as programs ask who leads. */
+/** Keeps this Pod a candidate in each election for as long as programs poll for its leader. */
 export class Leaders {
   readonly #leasehold: Leasehold;
   readonly #elections: Elections;
@@ -116,8 +117,8 @@ export class Leaders {
   /**
    * Responds whether this Pod leads. A new candidacy first waits for the outcome of its campaign.
    *
-   * @param gone - aborts when the connection is lost
-   * @throws LeaseholdError as `run` of an election, in answer to the first request after it
+   * @param disconnected - aborts when the connection is lost
+   * @throws LeaseholdError if the election's `run` has failed; only the first request after the failure gets it
    */
   async respond(name: string, gone: AbortSignal): Promise<Answer> {
     const previous = this.#candidacies.get(name);
@@ -129,7 +130,7 @@ export class Leaders {
     throw candidacy.failure;
   }
 
-  /** Leaves all elections. Resolves when no program relies on an answer any more. */
+  /** Leaves all elections. Resolves when all earlier responses have expired. */
   async close(): Promise<void> {
     this.#isClosing = true;
     const all = [...this.#candidacies.values()];
@@ -139,7 +140,7 @@ export class Leaders {
 
   #stand(name: string): Candidacy {
     if (this.#isClosing) throw new LeaseholdError('CLOSED', 'the sidecar ends');
-    // A failure stays until a program asks again, which may never happen.
+    // Do not count failed candidacies: they stay in the map until the next poll, which may never come.
     const standing = [...this.#candidacies.values()].filter(({ failure }) => !failure);
     if (standing.length >= MOST_ELECTIONS) {
       const message = `the sidecar takes part in ${String(MOST_ELECTIONS)} elections, which is the limit`;

@@ -26,7 +26,7 @@ export interface LockRequest extends LockAddress {
   readonly lockDelay?: Duration;
 }
 
-/** For people, and to compare: the name of a lock can be any text, but that of a service has no spaces. */
+/** Returns a label that is readable and unique: a lock name can be any text, but a service name has no spaces. */
 export function lockOf({ name, service }: LockAddress): string {
   return service === undefined ? `lock ${name}` : `served lock ${name} of ${service}`;
 }
@@ -70,7 +70,7 @@ export class Locks {
         await held.release();
         throw error;
       }
-      // Only now, so that the requests of `atLeast` do not use up the program's time.
+      // Start the `atMost` timer only now, so that the requests for `atLeast` do not use up the program's time.
       return heldAtMost(held, atMost);
     };
     const asked = permits === undefined ? (mode ?? 'write') : `${String(permits)} permits`;
@@ -78,10 +78,11 @@ export class Locks {
   }
 
   /**
-   * Checks that the `atLeast` of the last holder has passed, and stores the end of this one. The caller holds the lock.
-   * The end is in a counter, in milliseconds since the epoch, because a lock would not outlive its Pod.
+   * Checks that the previous holder's `atLeast` has passed, and stores the end time of the new one. The caller holds
+   * the lock. The end time is stored in a counter, in milliseconds since the epoch, because a lock would not outlive
+   * its Pod.
    *
-   * @throws LeaseholdError `TIMEOUT` if it has not passed
+   * @throws LeaseholdError `TIMEOUT` if the previous `atLeast` has not passed
    */
   async #reserve(address: LockAddress, atLeast: number, signal: AbortSignal): Promise<void> {
     const { name, service } = address;
@@ -91,7 +92,7 @@ export class Locks {
     const status = await counter.status({ signal });
     const reservedUntil = Number(status.state);
     if (reservedUntil === 0 && atLeast === 0) return;
-    // Only the status of a Lease that exists has the time of the API server.
+    // A status includes the API server's time only if its Lease exists.
     const { serverTime } =
       reservedUntil === 0 ? await this.lock(address).status({ signal }) : status;
     this.#wallClock.learn(Date.parse(serverTime), sentAt);

@@ -8,7 +8,10 @@ import { say } from '../cli-runtime/stderr.ts';
 
 const POD_PREFIX = /^\/pods\/([^/?]*)\/?(.*)$/s;
 const CONFLICT_PATH = '/port-conflicts';
-/** A sidecar that cannot listen reports that at each start, and the kubelet restarts it after 5 minutes at most. */
+/**
+ * How long a port conflict is remembered. The other sidecar reports it at each start, and the kubelet restarts it
+ * within 5 minutes.
+ */
 const CONFLICT_MS = 6 * 60_000;
 const REPORT_TIMEOUT_MS = 5_000;
 const ADVICE = 'set LEASEHOLD_URL to http://127.0.0.1:PORT/pods/UID, with the UID of your Pod';
@@ -22,7 +25,7 @@ const PORT_ADVICE = 'with hostNetwork, give each Pod of a node its own port';
  * localhost: from its Pod's IP address, or because another sidecar has reported that it wanted the same port.
  */
 export class PodGate {
-  /** For every response. */
+  /** Headers to add to every response. */
   readonly headers: Readonly<Record<string, string>>;
   readonly #env: NodeJS.ProcessEnv;
   readonly #uid: string | undefined;
@@ -32,7 +35,7 @@ export class PodGate {
   readonly #log: (message: string) => void;
   /** Until when programs of another Pod may be sending requests to this port. */
   #otherPodUntil = -Infinity;
-  /** The same for programs whose locks are in another scope. */
+  /** Until when programs from another scope, such as another namespace, may be sending requests to this port. */
   #otherScopeUntil = -Infinity;
 
   /**
@@ -55,9 +58,9 @@ export class PodGate {
   }
 
   /**
-   * Returns the path and query of a request that may be served, without the prefix.
+   * Returns the request's path and query without the Pod prefix, if the request may be served.
    *
-   * @throws Refusal 421 if the request is, or may be, meant for another sidecar
+   * @throws HttpError 421 if the request is, or may be, meant for another sidecar
    */
   admit(request: IncomingMessage): string {
     const { method, url = '' } = request;
@@ -81,11 +84,11 @@ export class PodGate {
     }
     const now = this.#now();
     if (now >= this.#otherPodUntil) return url;
-    // A lock of the same namespace is the same lock at any sidecar, but only one Pod leads. Renewals and releases name
-    // an id that this sidecar has granted.
+    // Locks in the same namespace work through any sidecar, but leadership is specific to a Pod. Renewals and releases
+    // are safe, because they carry an id that this sidecar has granted.
     const isForThisPod = /^\/($|healthz$|leader($|\/))/.test(path);
     if (!isForThisPod && !(method === 'POST' && now < this.#otherScopeUntil)) return url;
-    // A probe that only calls `fetch` passes on every status.
+    // Close the connection, because a probe that only calls `fetch` would pass with any status code.
     if (path === '/healthz') request.socket.destroy();
     throw new Refusal(
       421,
@@ -93,7 +96,10 @@ export class PodGate {
     );
   }
 
-  /** Passes on the result of `listen`. If the port is taken, first reports that to the listener, which may be a sidecar. */
+  /**
+   * Returns the result of `listen`. If the port is in use, first reports the conflict to its owner, which may be a
+   * sidecar.
+   */
   async reportingConflict<T>(
     { host = '127.0.0.1', port }: { readonly host?: string | undefined; readonly port: number },
     listening: Promise<T>,
@@ -105,16 +111,20 @@ export class PodGate {
         const query = new URLSearchParams({ pod: this.#pod(), scope: this.#scope });
         const path = `${CONFLICT_PATH}?${query.toString()}`;
         const report = requestLocally({ host, port, method: 'POST', path }, REPORT_TIMEOUT_MS);
-        // Any other program may have the port.
+        // Ignore errors: the port may belong to any other program.
         await report.catch(() => undefined);
       }
       throw error;
     }
   }
 
-  /** @throws Refusal always: 409 after a report, as the port stays taken */
+  /**
+   * Records another sidecar's report of a port conflict.
+   *
+   * @throws HttpError always: 409 after a valid report, because the port stays in use
+   */
   #noteConflict({ url = '', headers, socket }: IncomingMessage): never {
-    // `elect --http` may listen at all addresses.
+    // Check the peer address, because `elect --http` may listen on all interfaces.
     const { remoteAddress = '', localAddress } = socket;
     const isLocal = remoteAddress === localAddress || /^(::ffff:)?127\./.test(remoteAddress);
     if (!isLocal || headers.origin !== undefined) {

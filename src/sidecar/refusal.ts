@@ -40,7 +40,7 @@ const CODE_OF_STATUS: Readonly<Record<number, LeaseholdErrorCode>> = {
 
 type Headers = Readonly<Record<string, string>>;
 
-/** An error with a status of its own. */
+/** An error with an explicit HTTP status. */
 export class Refusal extends LeaseholdError {
   readonly status: number;
   readonly headers: Headers;
@@ -59,9 +59,10 @@ export interface Refused {
   readonly message: string;
 }
 
-/** How the program is told of an error. */
+/** Converts an error to an HTTP response. */
 export function refused(error: unknown): Refused {
-  // If the API server could not be asked, nobody knows whether others hold the lock.
+  // Report the cause of a timeout: if the API server was unreachable, it is unknown whether another process holds the
+  // lock.
   const cause = isLeaseholdError(error, 'TIMEOUT') ? error.cause : undefined;
   const told = isLeaseholdError(cause) ? cause : error;
   if (!isLeaseholdError(told)) {
@@ -69,7 +70,7 @@ export function refused(error: unknown): Refused {
     return { status: 500, headers: {}, code: 'API_ERROR', message };
   }
   const { code } = told;
-  // To the library, the sidecar is the process that calls it.
+  // In the library's messages, "this process" means the sidecar, not the program that sent the request.
   const message = told.message.replace(/\s*\n\s*/g, ' ').replaceAll('this process', 'this sidecar');
   if (told instanceof Refusal) return { status: told.status, headers: told.headers, code, message };
   const status = STATUS_OF_ERROR[code];

@@ -3,7 +3,7 @@ import { unlessThrown, invalid } from '../util/errors.ts';
 import { isObject } from '../util/json-fields.ts';
 import { Refusal } from './refusal.ts';
 
-/** The subset of JSON Schema that the description uses for parameters. */
+/** The subset of JSON Schema that the OpenAPI document uses for parameters. */
 interface Schema {
   readonly type: string | readonly string[];
   readonly description: string;
@@ -21,7 +21,7 @@ interface Parameter {
   readonly in: 'path' | 'query';
   readonly required?: boolean | undefined;
   readonly schema: Schema;
-  /** That of its schema. */
+  /** The compiled `schema.pattern`. */
   readonly pattern: RegExp;
 }
 
@@ -35,7 +35,7 @@ interface Reference {
 }
 
 interface RawParameter extends Pick<Parameter, 'name' | 'in' | 'required'> {
-  /** A text of JSON has the schema of its content. */
+  /** A parameter that is a JSON string uses `contentSchema`. */
   readonly schema: Reference | { readonly contentSchema: Reference };
 }
 
@@ -44,14 +44,16 @@ interface RawOperation {
   readonly parameters?: readonly Reference[];
 }
 
-/** Its operations by their methods in lower case, and the parameters that all of them have. */
+/** An OpenAPI path item: its operations by lower-case method, and their shared parameters. */
 interface RawPath extends Readonly<Record<string, unknown>> {
   readonly parameters?: readonly Reference[];
 }
 
 const RAW_PATHS: Readonly<Record<string, RawPath>> = openapi.paths;
 
-/** What the description has, with a pattern for each path such as `/locks/{name}`: its groups are the parameters. */
+/**
+ * The routes of the OpenAPI document. Each path such as `/locks/{name}` has a regex with one named group per parameter.
+ */
 export const ROUTES = Object.entries(RAW_PATHS).map(
   ([template, { parameters = [], ...others }]) => {
     const pattern = template.replaceAll('.', '\\.').replaceAll(/\{(.*?)\}/g, '(?<$1>[^/]*)');
@@ -67,30 +69,30 @@ export const ROUTES = Object.entries(RAW_PATHS).map(
 function parameterAt(reference: Reference): Parameter {
   const { name, in: place, required, schema } = at(reference) as RawParameter;
   const found = 'contentSchema' in schema ? schema.contentSchema : schema;
-  // Beside a reference there may be a default.
+  // Fields next to the `$ref`, such as a default, override those of its target.
   const described = { ...(at(found) as Schema), ...found };
   const pattern = new RegExp(described.pattern ?? '');
   return { name, in: place, required, schema: described, pattern };
 }
 
-/** What a reference such as `#/components/schemas/Id` names. */
+/** Resolves a reference such as `#/components/schemas/Id`. */
 function at({ $ref }: Reference): unknown {
   const [, ...keys] = $ref.split('/');
   return keys.reduce((value: unknown, key) => (value as Record<string, unknown>)[key], openapi);
 }
 
-/** A request that agrees with the description. */
+/** A request that has been validated against the OpenAPI document. */
 export interface Call {
-  /** Its path in the description, such as `/locks/{name}`. */
+  /** The path template, such as `/locks/{name}`. */
   readonly template: string;
-  /** Its `operationId`. */
+  /** The `operationId`. */
   readonly operation: string;
-  /** By their names; undefined if they are missing and have no default. */
+  /** The parameter values by name. A missing parameter without a default is undefined. */
   readonly values: unknown;
 }
 
 /**
- * Reads a request as `src/sidecar/openapi.json` describes it.
+ * Parses a request and validates it against `src/sidecar/openapi.json`.
  *
  * @param url - path and query
  * @throws LeaseholdError `INVALID_ARGUMENT`
@@ -166,7 +168,7 @@ function fieldsOf(body: string): [string, unknown][] {
   );
 }
 
-/** @throws LeaseholdError `INVALID_ARGUMENT` if the value has another form than its schema */
+/** @throws LeaseholdError `INVALID_ARGUMENT` if the value does not match its schema */
 function checked(parameter: Parameter, given: unknown): unknown {
   const { name, schema } = parameter;
   const value = typeof given === 'string' ? parsed(schema, given) : given;
@@ -174,7 +176,7 @@ function checked(parameter: Parameter, given: unknown): unknown {
   throw invalid(`${name} is ${JSON.stringify(given)}: give ${schema.description}`);
 }
 
-/** A query has only text. */
+/** Converts a query value, which is always a string, to the type of its schema. */
 function parsed({ type }: Schema, text: string): unknown {
   const isText = type === 'string' || (type.includes('string') && !/^\d+$/.test(text));
   return isText ? text : (unlessThrown(() => JSON.parse(text) as unknown) ?? text);

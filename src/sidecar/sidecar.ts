@@ -34,7 +34,7 @@ interface Finished extends Named {
   readonly error?: string;
 }
 
-/** Holds locks, terms and runs of jobs for programs that ask for them over HTTP. */
+/** Holds locks, election terms and job runs on behalf of programs that request them over HTTP. */
 export class Sidecar {
   readonly #leasehold: Leasehold;
   readonly #claims: Claims;
@@ -52,7 +52,7 @@ export class Sidecar {
     this.#leaders = new Leaders(leasehold, this.#elections, log);
   }
 
-  /** Carries out what `src/sidecar/openapi.json` describes. */
+  /** Dispatches a request to the handler of its operation in `src/sidecar/openapi.json`. */
   handle(call: Call, request: Request): Answer | Promise<Answer> {
     const { operation, values } = call;
     const address = values as LockAddress;
@@ -98,7 +98,7 @@ export class Sidecar {
     }
   }
 
-  /** Takes no more locks. Resolves when no program relies on an answer any more. */
+  /** Stops acquiring locks. Resolves when the guarantees of all responses have expired. */
   async close(): Promise<void> {
     await Promise.all([this.#claims.close(), this.#leaders.close()]);
   }
@@ -141,7 +141,7 @@ export class Sidecar {
   }
 
   #held(claim: Claim, { id, name }: Named, { arrivedAt }: Request): Answer {
-    // Read before the promise is made, as the sidecar may be stopped between the two.
+    // Read the clock before computing the guarantee, because the sidecar may be paused between the two steps.
     const waited = seconds(this.#leasehold.clock.now() - arrivedAt);
     const promised = claim.promise();
     const { releaseRequested, run } = promised;
@@ -158,7 +158,7 @@ export class Sidecar {
   }
 }
 
-/** The lock, election or job of a request, as {@link Wish.lock} names it. */
+/** Returns the lock, election or job of a request, in the format of {@link ClaimSpec.lock}. */
 function subjectOf({ template, values }: Call): string {
   const address = values as LockAddress;
   if (template.startsWith('/elections/')) return electionOf(address.name);
@@ -176,7 +176,7 @@ function holdOf(hold: Duration): number {
   throw invalid(`hold is ${String(hold)}: ${advice}`);
 }
 
-/** Rounded down, so that it promises no more. */
+/** Rounds down, so that a response never guarantees more time than there is. */
 function seconds(ms: number): number {
   return Math.floor(ms) / 1_000;
 }

@@ -18,10 +18,10 @@ interface Term {
 }
 
 /**
- * Runs the jobs and stands for the elections that the decorated methods of an application need, and closes the client.
+ * Runs the jobs and elections that an application's decorated methods declare, and closes the client.
  *
- * Jobs and leaders end first, while all that they use is still there. Requests that are being answered keep their locks,
- * and get new ones. The client closes last.
+ * On shutdown, jobs and leaders stop first, while their dependencies are still available. In-flight requests keep their
+ * locks and can acquire new ones. The client closes last.
  */
 export class Background implements OnApplicationShutdown {
   readonly leasehold: Leasehold;
@@ -32,14 +32,14 @@ export class Background implements OnApplicationShutdown {
   readonly #running = new Map<string, Promise<void>>();
   readonly #terms = new Map<string, Term>();
 
-  /** @param patience - how many milliseconds the application waits for jobs and leaders when it closes */
+  /** @param stopTimeoutMs - how long the application waits for jobs and leaders on shutdown */
   constructor(leasehold: Leasehold, modules: ModulesContainer, patience: number | undefined) {
     this.leasehold = leasehold;
     this.#modules = modules;
     this.#patience = patience;
   }
 
-  /** @throws LeaseholdError `INVALID_ARGUMENT` for wrong options of decorators */
+  /** @throws LeaseholdError `INVALID_ARGUMENT` if a decorator has invalid options */
   start(): void {
     const declarations = new Declarations(this.#modules);
     this.#begin(declarations.all());
@@ -53,7 +53,7 @@ export class Background implements OnApplicationShutdown {
     });
   }
 
-  /** Work that ignores its signal keeps its lock, and the client waits for it in the end. */
+  /** Stops jobs and leaders. Work that ignores its signal keeps its lock, and closing the client later waits for it. */
   async stop(): Promise<void> {
     this.#stop.abort();
     const ended = new AbortController();
@@ -70,7 +70,7 @@ export class Background implements OnApplicationShutdown {
     await this.leasehold.close();
   }
 
-  /** Runs `work` if this process leads. Another process can lead only when it has ended. */
+  /** Runs `work` if this process is the leader. Leadership is not handed over until `work` has finished. */
   async whileLeading(
     election: string,
     work: (leadership: Leadership) => Promise<unknown>,
@@ -103,7 +103,7 @@ export class Background implements OnApplicationShutdown {
         const method = Reflect.get(instance, key) as (run: ScheduledRun) => unknown;
         return await underHold(run, () => method.call(instance, run));
       } catch (error) {
-        // The event of the run has no stack.
+        // Logged here because the event for a failed run has no stack trace.
         this.#logger.error(error);
         throw error;
       }
@@ -122,7 +122,7 @@ export class Background implements OnApplicationShutdown {
     return [`election ${name}`, (signal) => election.run(lead, { signal })];
   }
 
-  /** Starts the task again if it fails, for example because a permission is missing. */
+  /** Runs the task, and restarts it if it fails, for example because a permission is missing. */
   #keep(what: string, task: Task): void {
     if (this.#running.has(what)) return;
     const { signal } = this.#stop;
@@ -149,7 +149,7 @@ export class Background implements OnApplicationShutdown {
 
 type Task = (signal: AbortSignal) => Promise<void>;
 
-/** Resolves when the signal aborts, or after `most` milliseconds. */
+/** Resolves when the signal aborts, or after `timeoutMs`. */
 async function aborted(signal: AbortSignal, most?: number): Promise<void> {
   const over: PromiseWithResolvers<void> = Promise.withResolvers();
   const end = (): void => over.resolve();

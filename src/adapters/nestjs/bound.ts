@@ -1,6 +1,6 @@
 /**
- * Lets the methods of an object work on a proxy of it, in which they would not find its private fields: the option
- * `instrument.instanceDecorator` of Nest may replace each provider by one.
+ * Binds an object's methods to the object, so that they also work when called through a proxy, which has no access to
+ * private fields. Nest's `instrument.instanceDecorator` option may replace any provider with a proxy.
  */
 export function bound<T extends object>(one: T): T {
   const prototype = Object.getPrototypeOf(one) as object;

@@ -5,7 +5,7 @@ import { LeaseholdError } from '../../index.ts';
 export interface Hold {
   /** The name of the lock, election or job. */
   readonly name: string;
-  /** The fencing token. Send it with each write, and let the receiver refuse lower ones. */
+  /** The fencing token. Send it with each write, and have the receiver reject lower tokens. */
   readonly fence: bigint;
   /** Whether it is still held, by this process's clock. */
   readonly valid: boolean;
@@ -21,8 +21,8 @@ export function underHold<T>(hold: Hold, work: () => T): T {
 }
 
 /**
- * Returns what the current method holds by `@Locked`, `@LeaderOnly` or `@Scheduled`. Of several around the call, the
- * innermost counts.
+ * Returns the hold that `@Locked`, `@LeaderOnly` or `@Scheduled` acquired for the current method. If calls are nested,
+ * it returns the innermost hold.
  *
  * @throws LeaseholdError `INVALID_ARGUMENT` outside of such a method
  */

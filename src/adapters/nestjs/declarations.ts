@@ -14,7 +14,7 @@ interface ElectionDeclaration {
   readonly options: ElectionOptions | undefined;
 }
 
-/** What a decorated method needs while the application runs. */
+/** The job or election that a decorated method needs while the application runs. */
 type Declaration = JobDeclaration | ElectionDeclaration;
 
 /** A job of the application: `instance[key]` runs at each tick. */
@@ -23,19 +23,19 @@ export interface JobMethod extends JobDeclaration {
   readonly key: string | symbol;
 }
 
-/** What runs in the background. */
+/** A job or election to run in the background. */
 export type Needed = JobMethod | ElectionDeclaration;
 
 type ModuleOf<Container> = Container extends Map<string, infer Module> ? Module : never;
 type Wrapper =
   ModuleOf<ModulesContainer>['providers'] extends Map<unknown, infer One> ? One : never;
 
-/** Nest sets it in each object with a declared method. */
+/** Nest injects this property into every instance that has a decorated method. Its setter detects new instances. */
 const CREATED = Symbol('created');
 
-/** By prototype and method, so that it does not matter which decorators replace the method. */
+/** Keyed by prototype and method name, so that declarations survive when another decorator replaces the method. */
 const declared = new WeakMap<object, Map<string | symbol, Declaration[]>>();
-/** Called with each such object that an application creates. */
+/** For each application, the callback to call with every new instance that has a decorated method. */
 const observers = new WeakMap<ModulesContainer, (instance: object) => void>();
 
 export function addDeclaration(
@@ -57,12 +57,12 @@ export function addDeclaration(
   methods.set(key, [...(methods.get(key) ?? []), declaration]);
 }
 
-/** Calls `use` with each object that Nest creates from now on, if its class has a declared method. */
+/** Calls `callback` with each instance that Nest creates from now on, if its class has a decorated method. */
 export function observeObjects(modules: ModulesContainer, use: (instance: object) => void): void {
   observers.set(modules, use);
 }
 
-/** The declarations of the classes of an application, each once. */
+/** Collects the declarations of an application's classes, without duplicates. */
 export class Declarations {
   readonly #modules: ModulesContainer;
   readonly #jobs = new Map<string, JobMethod>();
@@ -73,7 +73,7 @@ export class Declarations {
   }
 
   /**
-   * Those of all providers, controllers, guards and so on.
+   * Returns the declarations of all providers, controllers, guards and so on.
    *
    * @throws LeaseholdError `INVALID_ARGUMENT` if a job could not run
    */
@@ -88,7 +88,7 @@ export class Declarations {
   }
 
   /**
-   * Those of the class of this object, if it is a new one, such as that of a module that was loaded lazily.
+   * Returns the declarations of this instance's class if the class is new, such as one from a lazily loaded module.
    *
    * @throws LeaseholdError as {@link Declarations.all}
    */
@@ -138,14 +138,14 @@ function prototypeOf(instance: object): object {
   return Object.getPrototypeOf(instance) as object;
 }
 
-/** The only object of this provider. Undefined if Nest makes one for each request or each user of it. */
+/** Returns the provider's singleton instance, or undefined if the provider is request-scoped or transient. */
 function instanceOf(wrapper: Wrapper): object | undefined {
   if (wrapper.isTransient || !wrapper.isDependencyTreeStatic()) return undefined;
   const instance: unknown = wrapper.instance;
   return typeof instance === 'object' && instance !== null ? instance : undefined;
 }
 
-/** Those of a class and of the classes that it extends. An overridden method does not count. */
+/** Yields the declarations of a class and its base classes, except those of overridden methods. */
 function* declarationsOf(prototype: unknown): Generator<readonly [string | symbol, Declaration]> {
   const seen = new Set<string | symbol>();
   for (let one = prototype; typeof one === 'object' && one; one = Object.getPrototypeOf(one)) {

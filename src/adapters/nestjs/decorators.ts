@@ -55,11 +55,11 @@ export function Locked<Args extends readonly unknown[] = []>(
 /**
  * Runs the method only in the leader of this election. In the other processes a call does nothing.
  *
- * Each process stands for the election while its application runs. When the leadership ends, the signal of
- * {@link currentHold} aborts. Another process leads only after the running calls have ended, unless the leadership was
+ * Each process is a candidate while its application runs. When the leadership ends, the signal of {@link currentHold}
+ * aborts. Another process becomes the leader only after the running calls have finished, unless the leadership was
  * lost.
  *
- * @param options - of {@link Leasehold.election}; give them at one method of an election
+ * @param options - see {@link Leasehold.election}; set them on only one method per election
  */
 export function LeaderOnly(
   election: string,
@@ -74,11 +74,11 @@ export function LeaderOnly(
 }
 
 /**
- * Calls the method at each tick, in one of all processes. Replaces `@Cron` of `@nestjs/schedule`. If the method fails,
- * the error is logged, and the job continues at the next tick.
+ * Calls the method at each tick, in only one of the processes. Replaces `@Cron` of `@nestjs/schedule`. If the method
+ * fails, the error is logged, and the job continues at the next tick.
  *
  * @param name - the name of the job, the same in all replicas and unique in the namespace
- * @param options - of {@link Leasehold.job}
+ * @param options - see {@link Leasehold.job}
  */
 export function Scheduled(
   name: string,
@@ -91,22 +91,22 @@ export function Scheduled(
   return (target, key) => addDeclaration(target, key, { kind: 'job', name, options });
 }
 
-/** Runs a call of a decorated method: `call` continues with the method itself. */
+/** Intercepts a call of a decorated method. `call` invokes the original method. */
 type Around = (
   background: Background,
   args: readonly unknown[],
   call: () => Promise<unknown>,
 ) => Promise<unknown>;
 
-/** Nest gives it to each object that has a decorated method. */
+/** The property through which Nest injects the runner into every instance that has a decorated method. */
 const BACKGROUND = Symbol('LeaseholdModule');
 
-/** Such as `Invoices.pay`, for errors. */
+/** Returns a name such as `Invoices.pay`, for error messages. */
 function placeOf(target: object, key: string | symbol): string {
   return `${target.constructor.name}.${String(key)}`;
 }
 
-/** Replaces a method by one that runs `around`, with the name and the metadata of the method. */
+/** Replaces a method with a wrapper that runs `around`. The wrapper keeps the method's name and metadata. */
 function surround(
   target: object,
   key: string | symbol,
@@ -136,10 +136,10 @@ function surround(
   Object.defineProperties(surrounded, {
     name: { value: name },
     length: { value: length },
-    // `@Locked` above another decorator of leasehold finds the parameters in it.
+    // Lets a `@Locked` above another leasehold decorator parse the original parameter names.
     toString: { value: () => String(method) },
   });
-  // Of decorators below this one, such as `@Get()`.
+  // Copy the metadata of decorators below this one, such as `@Get()`.
   for (const one of Reflect.getMetadataKeys(method)) {
     Reflect.defineMetadata(one, Reflect.getMetadata(one, method), surrounded);
   }

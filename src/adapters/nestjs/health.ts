@@ -1,13 +1,13 @@
 import { isLeaseholdError, type Leasehold } from '../../index.ts';
 
-/** A result as `@nestjs/terminus` needs it. */
+/** A health result in the format of `@nestjs/terminus`. */
 export type LeaseholdHealth<Key extends string> = Readonly<
   Record<Key, { readonly status: 'up' } | { readonly status: 'down'; readonly message: string }>
 >;
 
 /**
- * A health indicator for `@nestjs/terminus`. It says whether this process can reach the API server and read Leases. Use it
- * for readiness only: a restart does not help.
+ * A health indicator for `@nestjs/terminus`. It reports whether this process can reach the API server and read Leases.
+ * Use it for readiness only: a restart does not help.
  */
 export class LeaseholdHealthIndicator {
   readonly #leasehold: Leasehold;
@@ -18,9 +18,9 @@ export class LeaseholdHealthIndicator {
   }
 
   /**
-   * Sends one GET.
+   * Sends one GET request.
    *
-   * @param key - under which the result appears
+   * @param key - the key of the result in the health report
    */
   async isHealthy<const Key extends string = 'leasehold'>(
     key: Key = 'leasehold' as Key,

@@ -10,10 +10,10 @@ const PARAMETER = new RegExp(`${SPACE}(${WORD})${SPACE}([,)=])`, 'uy');
 const PLACE = new RegExp(`:(${WORD}(?:\\.${WORD})*)`, 'gu');
 
 /**
- * Reads a template such as `invoice-:id` or `invoice-:order.id`, which names parameters of the method.
+ * Compiles a template such as `invoice-:id` or `invoice-:order.id`, whose placeholders refer to method parameters.
  *
- * @param source - of the method
- * @param where - the method, for errors
+ * @param source - the method's source code
+ * @param where - the method's name, for error messages
  * @throws LeaseholdError `INVALID_ARGUMENT` if the method has no such parameter
  */
 export function nameFrom(template: string, source: string, where: string): NameOf {
@@ -37,8 +37,8 @@ export function nameFrom(template: string, source: string, where: string): NameO
 }
 
 /**
- * The names of the first parameters of a function, from its source. It stops at the first one that has a default value
- * or is taken apart, as the end of these is hard to find. So a name never stands for another argument.
+ * Parses the names of a function's leading parameters from its source code. Stops at the first parameter that has a
+ * default value or is destructured, because its end is hard to find. A name is thus never mapped to the wrong argument.
  */
 export function parametersOf(source: string): readonly string[] {
   const names: string[] = [];
@@ -57,7 +57,7 @@ function valueAt(argument: unknown, properties: readonly string[]): unknown {
   );
 }
 
-/** Calls with different arguments would share a lock if these were not refused. */
+/** Rejects empty strings, objects and the like, which would make calls with different arguments share one lock. */
 function textOf(value: unknown, place: string, where: string): string {
   const isText = typeof value === 'string' && value !== '';
   if (isText || typeof value === 'number' || typeof value === 'bigint') return String(value);

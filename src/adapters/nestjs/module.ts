@@ -21,7 +21,7 @@ import { LeaseholdHealthIndicator } from './health.ts';
 import { orderHooks, Outermost, OutermostModule } from './outermost.ts';
 
 /**
- * Options of `connect`. The default `logger` is that of Nest, without `debug`. The default of `releaseOnSignals` is
+ * Options of `connect`. `logger` defaults to Nest's logger, without the `debug` level. `releaseOnSignals` defaults to
  * `'unless-handled'`.
  */
 export interface LeaseholdModuleOptions extends ConnectOptions {
@@ -42,15 +42,15 @@ export interface LeaseholdModuleOptions extends ConnectOptions {
 type ClientOptions = Omit<LeaseholdModuleOptions, 'isGlobal'>;
 
 export interface LeaseholdModuleAsyncOptions {
-  /** The modules of what `inject` names, unless they are global. */
+  /** The modules that export the providers in `inject`, unless those are global. */
   readonly imports?: NonNullable<ModuleMetadata['imports']>;
-  /** The providers that `useFactory` gets. */
+  /** The providers to pass to `useFactory`. */
   readonly inject?: NonNullable<FactoryProvider['inject']>;
   /** See {@link LeaseholdModuleOptions.isGlobal}. */
   readonly isGlobal?: boolean;
   /** Returns the options of {@link LeaseholdModuleOptions}, without `isGlobal`. */
   readonly useFactory: (
-    /* eslint-disable-next-line @typescript-eslint/no-explicit-any -- what `inject` names has no common type */
+    /* eslint-disable-next-line @typescript-eslint/no-explicit-any -- the injected providers have no common type */
     ...injected: any[]
   ) => Omit<LeaseholdModuleOptions, 'isGlobal'> | Promise<Omit<LeaseholdModuleOptions, 'isGlobal'>>;
 }
@@ -63,18 +63,18 @@ export interface LeaseholdModuleAsyncOptions {
  */
 /* eslint-disable-next-line @typescript-eslint/no-extraneous-class -- Nest needs a class for a module */
 export class LeaseholdModule {
-  /** Starts with these options. */
+  /** Configures the module with static options. */
   static forRoot({ isGlobal, ...options }: LeaseholdModuleOptions = {}): DynamicModule {
     return LeaseholdModule.forRootAsync({ isGlobal: isGlobal ?? false, useFactory: () => options });
   }
 
-  /** Starts with options that depend on other providers. */
+  /** Configures the module with options that depend on other providers. */
   static forRootAsync(options: LeaseholdModuleAsyncOptions): DynamicModule {
     const { isGlobal = false, imports = [], inject = [], useFactory } = options;
     const read = async (...injected: unknown[]): Promise<ClientOptions> => useFactory(...injected);
     const given = (...injected: unknown[]): Given => {
       const result = read(...injected);
-      // Those who need the options get the error.
+      // Avoid an unhandled rejection. Providers that await the options still get the error.
       result.catch(() => undefined);
       return { options: result };
     };
@@ -85,8 +85,8 @@ export class LeaseholdModule {
   }
 
   /**
-   * Uses a client that exists, such as that of a `TestProcess` in a test. It is global, and closed with the
-   * application.
+   * Uses an existing client, such as that of a `TestProcess` in a test. The module is global, and closes the client
+   * with the application.
    */
   static forClient(leasehold: Leasehold): DynamicModule {
     const given = (): Given => ({ options: Promise.resolve({}) });
@@ -98,7 +98,7 @@ export class LeaseholdModule {
 }
 Module({})(LeaseholdModule);
 
-/** What `useFactory` returns. */
+/** The result of `useFactory`, wrapped so that Nest does not await it. */
 interface Given {
   readonly options: Promise<ClientOptions>;
 }
@@ -145,7 +145,7 @@ async function runBackground(
   modules: ModulesContainer,
   { works }: Outermost,
 ): Promise<Background> {
-  // A test that replaces the client need not have what `useFactory` reads.
+  // A test that overrides the client may lack the configuration that `useFactory` reads.
   const given = await options.catch((): ClientOptions => ({}));
   const { background: isOn = true, stopTimeout = '20s' } = given;
   if (typeof isOn !== 'boolean') {
@@ -165,7 +165,7 @@ async function runBackground(
   return bound(background);
 }
 
-/** Nest prints all levels by default, and each lock causes events of level `debug`. */
+/** Drops `debug` events: Nest prints all levels by default, and every lock emits some. */
 function nestLogger(): EventLogger {
   const logger = new Logger('Leasehold');
   return {

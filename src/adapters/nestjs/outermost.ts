@@ -2,7 +2,7 @@ import { Module, type OnApplicationBootstrap, type OnModuleDestroy } from '@nest
 import type { ModulesContainer } from '@nestjs/core';
 import { LeaseholdError } from '../../index.ts';
 
-/** Work that needs the whole application. */
+/** Work that may only run while all providers of the application are available. */
 interface Work {
   readonly start: () => void;
   readonly stop: () => Promise<void>;
@@ -14,7 +14,7 @@ export class Outermost implements OnApplicationBootstrap, OnModuleDestroy {
 
   onApplicationBootstrap(): void {
     if (this.works.length > 1) {
-      // One of them could lead, and the methods ask the other one.
+      // With two modules, one could be the leader while the decorated methods check the other.
       throw new LeaseholdError(
         'INVALID_ARGUMENT',
         'LeaseholdModule is there twice: import it once, with isGlobal: true',
@@ -33,8 +33,8 @@ export class OutermostModule {}
 Module({ providers: [Outermost], exports: [Outermost] })(OutermostModule);
 
 /**
- * Nest calls the hooks of a start by falling distance of the modules from the root, and those of a shutdown in the
- * opposite order. So the work of {@link Outermost} starts last and stops first, and `innermost` closes last.
+ * Nest calls startup hooks in order of decreasing module distance from the root, and shutdown hooks in reverse. Sets
+ * the distances so that the work of {@link Outermost} starts last and stops first, and `innermost` closes last.
  */
 export function orderHooks(modules: ModulesContainer, innermost: object): void {
   try {

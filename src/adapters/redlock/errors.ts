@@ -1,25 +1,25 @@
 import type { Leasehold } from '../../client/leasehold.ts';
 
-/** What became of one try. There is one client, so `membershipSize` and `quorumSize` are 1. */
+/** The result of one attempt. There is one client, so `membershipSize` and `quorumSize` are 1. */
 export interface ExecutionStats {
   readonly membershipSize: number;
   readonly quorumSize: number;
   readonly votesFor: Set<Leasehold>;
-  /** With the error of the client: a {@link ResourceLockedError} or a {@link LeaseholdError}. */
+  /** Maps the client to its error: a {@link ResourceLockedError} or a {@link LeaseholdError}. */
   readonly votesAgainst: Map<Leasehold, Error>;
 }
 
-/** The answer of a client. Nothing returns it: it is here for programs that name the type. */
+/** The response of one client. Never returned: it exists for programs that import the type. */
 export type ClientExecutionResult =
   | { client: Leasehold; vote: 'for'; value: number }
   | { client: Leasehold; vote: 'against'; error: Error };
 
-/** A lock is held by somebody else, or not by the caller any more. */
+/** Another process holds the lock, or the caller no longer holds it. */
 export class ResourceLockedError extends Error {
   override name = 'ResourceLockedError';
 }
 
-/** A lock could not be acquired, extended or released. `cause` says why. */
+/** A lock could not be acquired, extended or released. `cause` has the reason. */
 export class ExecutionError extends Error {
   override name = 'ExecutionError';
   readonly attempts: readonly Promise<ExecutionStats>[];

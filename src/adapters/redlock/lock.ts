@@ -5,14 +5,14 @@ import type { ExecutionStats } from './errors.ts';
 import type { ExecutionResult, Redlock } from './redlock.ts';
 import type { Settings } from './settings.ts';
 
-/** Of the locks that this process has acquired. One that was made by hand has none. */
+/** The state of each lock that this process acquired. A `Lock` that was constructed directly has no entry. */
 export const holdings = new WeakMap<Lock, Holding>();
 
 /** Resources that this process holds. Create it with {@link Redlock.acquire}. */
 export class Lock {
   readonly redlock: Redlock;
   readonly resources: string[];
-  /** A random text. It stays the same when the lock is extended. */
+  /** A random string. It stays the same when the lock is extended. */
   readonly value: string;
   readonly attempts: readonly Promise<ExecutionStats>[];
   readonly settings: Settings | undefined;
@@ -35,8 +35,9 @@ export class Lock {
   }
 
   /**
-   * Until when nobody else can hold the lock: milliseconds since the epoch, 0 when it is lost. Computed on every read.
-   * It is at most 80 % of the TTL ahead, and moves on with each renewal until the duration ends.
+   * The time until which the lock is guaranteed to be exclusive, in milliseconds since the epoch, or 0 if it is lost.
+   * Computed on every read. It is at most 80 % of the TTL ahead, and advances with each renewal until the duration
+   * ends.
    */
   get expiration(): number {
     return Math.min(this.#expiration, holdings.get(this)?.safeUntil ?? 0);
@@ -57,16 +58,16 @@ export class Lock {
   }
 }
 
-/** What a `Lock` stands for: locks that this process holds until they are released or lost, or their time is over. */
+/** The state behind a `Lock`: locks that this process holds until they are released, are lost or expire. */
 export class Holding {
-  /** Whether it has an end, which can be moved. */
+  /** Whether the locks have an expiry time, which can be extended. */
   readonly isLimited: boolean;
   readonly #held: HeldAll;
   readonly #clock: Clock;
   #cancelEnd: () => void = () => undefined;
 
   /**
-   * @param duration - milliseconds after which it is released; without end if undefined
+   * @param duration - milliseconds after which the locks are released; undefined for no limit
    * @param onLost - called when the locks are lost or the client closes
    */
   constructor(
@@ -88,20 +89,20 @@ export class Holding {
     else signal.addEventListener('abort', end, { once: true });
   }
 
-  /** Until when nobody else can hold the locks, if no further renewal succeeds: milliseconds since the epoch. */
+  /** The time until which the locks stay exclusive if no further renewal succeeds, in milliseconds since the epoch. */
   get safeUntil(): number {
     const { validFor } = this.#held;
     return validFor === 0 ? 0 : Math.floor(this.#clock.wall() + validFor);
   }
 
-  /** It ends after `duration` from now. Does nothing if it has no end. */
+  /** Sets the expiry to `duration` from now. Does nothing if there is no expiry. */
   extend(duration: number): void {
     if (!this.isLimited) return;
     this.#cancelEnd();
     this.#cancelEnd = this.#clock.schedule(duration, () => void this.#held.release());
   }
 
-  /** Resolves with false if it was over before. */
+  /** Resolves with false if the locks were no longer held. */
   async release(): Promise<boolean> {
     const wasHeld = this.#held.valid;
     this.#cancelEnd();

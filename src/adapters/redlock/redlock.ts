@@ -12,11 +12,11 @@ import { longestWait, settingsOf, type Settings } from './settings.ts';
 
 export interface ExecutionResult {
   readonly attempts: readonly Promise<ExecutionStats>[];
-  /** When it began: milliseconds since the epoch. */
+  /** When the operation started, in milliseconds since the epoch. */
   readonly start: number;
 }
 
-/** Aborts when the routine has to stop. Then `error` says why. */
+/** Aborts when the routine has to stop. `error` then has the reason. */
 export type RedlockAbortSignal = AbortSignal & { error?: Error };
 
 export interface RedlockUsingContext {
@@ -27,13 +27,13 @@ export interface RedlockUsingContext {
 
 type Routine<T> = (signal: RedlockAbortSignal, context: RedlockUsingContext) => Promise<T>;
 
-/** The text of redlock, as programs may look for it. */
+/** The same message as in redlock, because programs may match on it. */
 const FAILED = 'The operation was unable to achieve a quorum during its retry window.';
 
 /**
  * The API of redlock on the locks of leasehold. See `docs/redlock.md`.
  *
- * It emits `error` for each lock that it does not get or loses. Nobody has to listen.
+ * It emits `error` for each lock that it fails to acquire or loses. A listener is optional.
  *
  * @example
  * ```ts
@@ -58,7 +58,7 @@ export class Redlock extends EventEmitter {
     if (typeof (client as Partial<Leasehold>).lockAll !== 'function') {
       throw new TypeError('new Redlock() takes what `await connect()` returns, not Redis clients');
     }
-    // Without a listener, Node would throw what is emitted.
+    // Without a listener, Node would throw emitted errors.
     this.on('error', () => undefined);
     this.#client = client;
     this.clients = new Set([client]);
@@ -71,10 +71,10 @@ export class Redlock extends EventEmitter {
   }
 
   /**
-   * Waits for all of the resources. After `duration` milliseconds they are free again, unless the lock is extended.
+   * Acquires all of the resources. They are released after `duration` milliseconds, unless the lock is extended.
    *
-   * @throws ExecutionError if it does not get them within the time that {@link Settings} give; LeaseholdError
-   * `INVALID_ARGUMENT` if there are no resources
+   * @throws ExecutionError if they are not acquired within the time that {@link Settings} allow; LeaseholdError
+   *   `INVALID_ARGUMENT` if there are no resources
    */
   async acquire(resources: string[], duration: number, settings?: Settings): Promise<Lock> {
     checkDuration(duration);
@@ -92,9 +92,9 @@ export class Redlock extends EventEmitter {
   }
 
   /**
-   * Gives the resources back.
+   * Releases the resources.
    *
-   * @throws ExecutionError if they were not held any more: the lock was lost, or its duration was over
+   * @throws ExecutionError if they were no longer held: the lock was lost or had expired
    */
   async release(lock: Lock, _settings?: Settings): Promise<ExecutionResult> {
     const start = Date.now();
@@ -104,9 +104,10 @@ export class Redlock extends EventEmitter {
   }
 
   /**
-   * The resources stay taken for `duration` milliseconds from now. Sends nothing. Use the lock that it resolves with.
+   * Keeps the resources locked for `duration` milliseconds from now. Sends no request. Use the returned lock
+   * afterwards.
    *
-   * @throws ExecutionError if they are not held any more
+   * @throws ExecutionError if they are no longer held
    */
   async extend(existing: Lock, duration: number, settings?: Settings): Promise<Lock> {
     checkDuration(duration);
@@ -148,7 +149,7 @@ export class Redlock extends EventEmitter {
     const onLost = (reason: Error): void => {
       const failure = this.#failure(resources, reason);
       signal.error = failure;
-      // First of all, as a listener of the event may throw.
+      // Abort before emitting the event, because a listener may throw.
       controller.abort();
       this.#told(failure);
     };
@@ -161,7 +162,7 @@ export class Redlock extends EventEmitter {
           const holding = new Holding(held, this.#client.clock, undefined, onLost);
           const lock = this.#lock(holding, { resources, duration, settings });
           result.resolve(resultOf(() => routine(signal, { lock, extensions: 0 })));
-          // That the lock was lost matters more than what the routine has made of it.
+          // Losing the lock takes precedence over the routine's own result or error.
           await result.promise.catch(() => undefined);
         },
       );
@@ -173,7 +174,7 @@ export class Redlock extends EventEmitter {
 
   async #take(locks: LockAll, settings: Settings | undefined): Promise<HeldAll> {
     const timeout = longestWait(settingsOf(settings, this.settings));
-    // As redlock, it does not know what its caller holds: a routine may start work that waits for its end.
+    // Like redlock, skip the reentrancy check: a routine may start other work that waits for the same lock.
     const held = await inside.run(new Map(), () =>
       timeout === 0 ? locks.tryAcquire() : locks.acquire({ timeout }),
     );
@@ -192,13 +193,13 @@ export class Redlock extends EventEmitter {
     return lock;
   }
 
-  /** @param cause - why it failed; the resources were not free, or not held, if undefined */
+  /** @param cause - the reason for the failure; undefined if the resources were locked, or no longer held */
   #failure(resources: readonly string[], cause?: unknown): ExecutionError {
     const error = isError(cause) && !isTaken(cause) ? cause : locked(resources, cause);
     return new ExecutionError(FAILED, [this.#vote(error)], { cause: error });
   }
 
-  /** Emits the reason of a failure, and returns the failure. */
+  /** Emits the failure's cause as an `error` event, and returns the failure. */
   #told(failure: ExecutionError): ExecutionError {
     this.emit('error', failure.cause);
     return failure;
@@ -214,12 +215,12 @@ export class Redlock extends EventEmitter {
   }
 }
 
-/** What a caller asked for. */
+/** The parameters of an acquisition or extension. */
 interface Asked {
   readonly resources: string[];
   readonly duration: number;
   readonly settings: Settings | undefined;
-  /** That of the lock which is extended. */
+  /** The value of the lock that is being extended. */
   readonly value?: string;
 }
 
@@ -230,7 +231,7 @@ function checkDuration(duration: number): void {
   if (duration <= 0) throw new RangeError(`Duration must be positive: it is ${String(duration)}`);
 }
 
-/** Whether a wait ended because somebody else held the lock, and not because the API server was in trouble. */
+/** Whether a wait timed out because another process held the lock, rather than because of API server errors. */
 function isTaken(error: Error): boolean {
   let first = error;
   while (isError(first.cause)) first = first.cause;

@@ -1,8 +1,8 @@
 import { LONGEST_MS } from '../../util/duration.ts';
 
-/** The settings of redlock. Each call can have its own. */
+/** The settings of redlock. Each call can override them. */
 export interface Settings {
-  /** `lock.expiration` is earlier than the end of the duration by this part of it. 0.01 by default. */
+  /** The fraction of the duration that is subtracted from `lock.expiration`. 0.01 by default. */
   readonly driftFactor?: number;
   /** 10 by default. 0 tries once, -1 waits without limit. See `docs/redlock.md`. */
   readonly retryCount?: number;
@@ -25,10 +25,10 @@ const DEFAULTS: Required<Settings> = {
   db: 0,
 };
 
-/** A free lock takes some requests to acquire, which a shorter wait might not outlast. */
+/** Even a free lock takes several requests to acquire, so a shorter timeout could expire first. */
 const SHORTEST_WAIT_MS = 1_000;
 
-/** The settings of a call: those that it has, and `others` for the rest. */
+/** Merges the settings of a call with the defaults. */
 export function settingsOf(
   own: Settings | undefined,
   others: Required<Settings> = DEFAULTS,
@@ -38,8 +38,8 @@ export function settingsOf(
 }
 
 /**
- * For how many milliseconds a caller waits in the queue: as long as redlock would try at most. 0 if it tries once, and
- * `Infinity` without a limit.
+ * Returns how many milliseconds a caller waits in the queue: the longest time for which redlock would retry. 0 means a
+ * single attempt, and `Infinity` no limit.
  */
 export function longestWait({ retryCount, retryDelay, retryJitter }: Required<Settings>): number {
   if (retryCount === -1 || retryCount === Infinity) return Infinity;

@@ -39,7 +39,7 @@ const REPAIRS: Readonly<Record<Repair, RepairKind>> = {
 
 type More = Partial<Omit<Action, 'repair' | 'namespace' | 'target'>>;
 
-/** Repairs what has this Lease. */
+/** Builds an action that targets the object stored in this Lease. */
 export function actionOn(
   repair: Repair,
   { namespace, lease }: Pick<LeaseNames, 'namespace' | 'lease'>,
@@ -56,7 +56,7 @@ export function deletePod(namespace: string, pod: string, more?: More): Action {
   return actionOn('delete-pod', { namespace, lease: pod }, more);
 }
 
-/** Deletes one of the Pods that wait for each other. Undefined if none of these processes has a Pod. */
+/** Builds the action that deletes one of the deadlocked Pods. Undefined if none of the processes runs in a Pod. */
 export function endDeadlock({ members }: DeadlockView, snapshot: Snapshot): Action | undefined {
   const all = members
     .flatMap((member): Choice[] => {
@@ -66,7 +66,7 @@ export function endDeadlock({ members }: DeadlockView, snapshot: Snapshot): Acti
         ? []
         : [{ target: pod, lock: holds.name, waitsFor: waitsFor.name, since }];
     })
-    // Who has waited for the shortest time probably loses the least work.
+    // The Pod that has waited for the shortest time probably loses the least work.
     .sort((a, b) => b.since - a.since);
   const choices = [...new Map(all.toReversed().map((one) => [one.target, one])).values()].reverse();
   const [first] = choices;
@@ -76,13 +76,13 @@ export function endDeadlock({ members }: DeadlockView, snapshot: Snapshot): Acti
   return deletePod(namespace, target, { label: 'Delete one Pod', lock, waitsFor, choices });
 }
 
-/** Since when a process in a deadlock waits: milliseconds since the epoch. */
+/** Returns when a deadlocked process started to wait, in milliseconds since the epoch. */
 export function waitsSince({ waitsFor, attempt }: DeadlockMemberView, snapshot: Snapshot): number {
   const queue = snapshot.lockNamed(waitsFor.namespace, waitsFor.name)?.queue ?? [];
   return queue.find(({ id }) => id === attempt)?.since ?? 0;
 }
 
-/** All that people can do about it: what harms least comes first. */
+/** Returns all actions that a user can take on this object, least disruptive first. */
 export function actionsOf(view: View): Action[] {
   switch (view.kind) {
     case 'Lock':
@@ -130,7 +130,7 @@ function lockActions(view: LockView): Action[] {
 function electionActions(view: ElectionView): Action[] {
   const { namespace, leader, strategy, last, candidates } = view;
   if (leader === null || strategy !== null) return [];
-  // A leader that was cut off may still work as if it led.
+  // A former leader that was partitioned may still be acting as the leader.
   const silent = last?.reason === 'silent' ? last.leader : undefined;
   const pod = candidates.find(({ identity }) => identity === silent)?.pod;
   return [
@@ -139,10 +139,10 @@ function electionActions(view: ElectionView): Action[] {
   ];
 }
 
-/** Somebody may be given a role while the page is open. */
+/** How long a permission check is cached. The user may be granted a role while the page is open. */
 const REMEMBER_MS = 60_000;
 
-/** What this user may do in each namespace, as the API server says. */
+/** Checks and caches the user's permissions in each namespace, using access reviews. */
 export class Permissions {
   readonly #requests: Requests;
   readonly #answers = new Map<
@@ -154,7 +154,7 @@ export class Permissions {
     this.#requests = requests;
   }
 
-  /** Adds to the action what is missing for it. */
+  /** Returns the action, with `forbidden` set if the user lacks a permission for it. */
   async judge(action: Action): Promise<ActionChoice> {
     const { role = 'leasehold-repair', rules } = REPAIRS[action.repair];
     const needed = rules.flatMap(({ group, resource, verbs }) =>
@@ -168,7 +168,7 @@ export class Permissions {
     return { ...action, forbidden };
   }
 
-  /** What the API server does not say is tried. */
+  /** If the access review itself fails, the action counts as allowed. */
   async #isAllowed(access: Parameters<typeof reviewAccess>[1]): Promise<boolean> {
     const key = Object.values(access).join('/');
     const known = this.#answers.get(key);

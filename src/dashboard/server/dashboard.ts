@@ -16,12 +16,12 @@ import { surroundingsOf } from './look-around.ts';
 import type { Call, Handlers } from './web-server.ts';
 
 export interface Choice {
-  /** Only this namespace. All that the user may read if undefined. */
+  /** The namespace to show. If undefined, all namespaces that the user may read. */
   readonly namespace?: string | undefined;
   readonly isReadOnly?: boolean;
 }
 
-/** What `leasehold dashboard` serves. */
+/** The request handlers of `leasehold dashboard`. */
 export class Dashboard implements Handlers {
   readonly #cluster: Cluster;
   readonly #isReadOnly: boolean;
@@ -44,10 +44,10 @@ export class Dashboard implements Handlers {
   }
 
   /**
-   * Resolves when the Leases were read.
+   * Resolves once the Leases have been listed.
    *
-   * @param ending - ends the promise `running`, which rejects if they may not be watched
-   * @throws LeaseholdError if they cannot be read now
+   * @param shutdownSignal - settles the `running` promise, which rejects if watching the Leases is forbidden
+   * @throws LeaseholdError if the initial list fails
    */
   static async open(
     cluster: Cluster,
@@ -90,7 +90,7 @@ export class Dashboard implements Handlers {
     const unsubscribe = this.#feed.subscribe((message) => {
       send(message);
       const works = message.news?.link.works ?? worked;
-      // After an outage, the user may have logged in as somebody else.
+      // After an outage, the user may have logged in with another identity.
       if (works && !worked) void this.#identify().then(sendSetting);
       worked = works;
       const { troubles } = message;
@@ -107,7 +107,7 @@ export class Dashboard implements Handlers {
     };
   }
 
-  /** Finds out who the user is, and whether the namespace exists. Never rejects. */
+  /** Looks up the user's name, and whether the namespace exists. Never rejects. */
   async #identify(): Promise<void> {
     const { transport } = this.#cluster;
     const [user, isMissing] = await Promise.all([
@@ -118,7 +118,10 @@ export class Dashboard implements Handlers {
     this.#isNamespaceMissing = isMissing;
   }
 
-  /** The API server says later than the Leases what this user may do. */
+  /**
+   * Adds permission checks to the problems' actions. They take extra requests, so the result follows in a later
+   * message.
+   */
   #judge(troubles: readonly Trouble[]): Promise<Trouble[]> {
     return Promise.all(
       troubles.map(async (trouble) => {

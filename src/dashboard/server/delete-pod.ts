@@ -15,7 +15,9 @@ const MOST_NAMES = 10;
 
 type Pod = Wire<V1Pod & Required<Pick<V1Pod, 'metadata'>>>;
 
-/** Deletes the Pod that the user saw, as `kubectl delete pod` does: it may release its locks before it ends. */
+/**
+ * Gracefully deletes the Pod that was shown to the user, like `kubectl delete pod`, so that it can release its locks.
+ */
 export async function deletePod(
   run: RepairRun,
   { target: name, lock, waitsFor }: Pick<Action, 'target' | 'lock' | 'waitsFor'>,

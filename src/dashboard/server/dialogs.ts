@@ -28,10 +28,10 @@ import {
 } from '../shared/messages.ts';
 import { lockNamed, outlookOf } from './outlook.ts';
 
-/** A question that nobody has answered for this long is forgotten: what it showed is old by then. */
+/** An unconfirmed dialog is discarded after this time, because its content is stale by then. */
 const FORGOTTEN_MS = 600_000;
 
-/** What the command knows of a lock besides its holder. */
+/** Facts from the CLI command that the dialog keeps when the preview replaces the others. */
 const KEPT_FACTS: ReadonlySet<string> = new Set(['beside', 'next']);
 
 type Values = Readonly<Record<string, string>>;
@@ -45,8 +45,8 @@ interface Asking {
 }
 
 /**
- * Repairs that wait for an answer. Each does what its command does: it shows what it has found, and changes nothing if that
- * is no longer true after the answer.
+ * Repairs that await the user's confirmation. Each runs the code of its CLI command: it shows the current state, and
+ * changes nothing if that state has changed by the time the user confirms.
  */
 export class Dialogs {
   readonly #cluster: Cluster;
@@ -60,7 +60,7 @@ export class Dialogs {
     this.#feed = feed;
   }
 
-  /** @throws LeaseholdError if the API server refuses to show what the repair is about */
+  /** @throws LeaseholdError if the API server rejects reading the target of the repair */
   async begin(action: Action, values: Values): Promise<Question> {
     checkNamespace(action.namespace);
     const run = new DialogRun({ ...this.#cluster, namespace: action.namespace });
@@ -95,7 +95,10 @@ export class Dialogs {
     return outlookOf(action, snapshot, this.#cluster.transport);
   }
 
-  /** Only a fresh list may call a holder dead. If it fails, the empty snapshot makes every holder count as alive. */
+  /**
+   * Only a fresh list can show that a holder is dead. If the list fails, the empty snapshot makes all holders count as
+   * alive.
+   */
   async #read(namespace: string): Promise<Snapshot> {
     const { transport, clock } = this.#cluster;
     return listSnapshot(transport, clock, { namespace }).then(
@@ -104,7 +107,7 @@ export class Dialogs {
     );
   }
 
-  /** Undefined if there is no such question, or it was answered. */
+  /** Confirms or declines a dialog. Returns undefined if the dialog is unknown or already closed. */
   async answer(id: string, isYes: boolean, values: Values = {}): Promise<Outcome | undefined> {
     const asking = this.#asking.get(id);
     if (!asking) return undefined;
@@ -134,7 +137,7 @@ export class Dialogs {
     return { ...outcome, isDone: watch !== undefined || run.kept.length === 0, watch };
   }
 
-  /** Undefined if the repair has ended, as far as it is known. */
+  /** Describes the holders that still have the lock after the repair. Undefined if none is known. */
   async #watch(
     { repair, target }: Action,
     view: LockView,
@@ -193,14 +196,14 @@ async function perform(action: Action, values: Values, run: DialogRun): Promise<
   }
 }
 
-/** What the result of `leasehold release --ask` has. */
+/** Fields in the result of `leasehold release --ask`. */
 interface Reported {
   readonly asked?: readonly string[];
-  /** Null if that is unknown. */
+  /** Null if unknown. */
   readonly kept?: readonly string[] | null;
 }
 
-/** A repair of the command line that asks in the browser instead of in the terminal. */
+/** A CLI repair that prompts in the browser instead of the terminal. */
 class DialogRun extends RepairRun {
   readonly asked = Promise.withResolvers<Question>();
   readonly #answer = Promise.withResolvers<boolean>();
@@ -213,12 +216,12 @@ class DialogRun extends RepairRun {
     super(cluster, {});
   }
 
-  /** What was said since the question, or since the beginning. */
+  /** The output since the confirmation, or since the start if there was none yet. */
   get said(): readonly string[] {
     return this.#said;
   }
 
-  /** Attempts that were asked for the lock and have not released it, as far as it is known. */
+  /** Attempts that received a release request and are not known to have released the lock. */
   get kept(): readonly string[] {
     return this.#kept;
   }
@@ -244,7 +247,7 @@ class DialogRun extends RepairRun {
   }
 
   override facts(facts: Question['facts']): void {
-    // The line before them names what they are about, as the title of the dialog does.
+    // Drop the heading that precedes the facts: the dialog's title already names the target.
     this.#said = [];
     // The dialog has a field for the reason.
     this.#facts = facts.filter(([name]) => name !== 'reason');

@@ -16,15 +16,15 @@ import { lookAround, NOTHING_KNOWN } from './look-around.ts';
 import { History } from './timeline.ts';
 
 const SOONEST_MS = 200;
-/** Drawing takes at most this part of the time. */
+/** The maximum fraction of time spent on updating the view model. */
 const SHARE = 1 / 5;
-/** A picture that is not older can be shown to a new page at once. */
+/** A view model younger than this is sent to a new page without updating it first. */
 const FRESH_MS = 3_000;
 const LOOK_AROUND_EVERY_MS = 15_000;
 
 type Listener = (message: Message) => void;
 
-/** Follows the Leases, and tells all open pages what has changed. Draws nothing while no page is open. */
+/** Watches the Leases and sends changes to all open pages. Does not update the view model while no page is open. */
 export class Feed {
   readonly history = new History();
   readonly #cluster: Cluster;
@@ -48,14 +48,14 @@ export class Feed {
       changed: (change) => this.history.add(change),
       listed: () => {
         this.#restore();
-        // Before the browser asks for it.
+        // Prepare the view model before the browser first requests it.
         if (this.#drawnAt === -Infinity) this.#draw();
         this.#listed.resolve(undefined);
         this.#planDraw();
       },
       touched: ({ kind, lease, namespace: own }) => {
         this.#touched.add(`${own}/${lease}`);
-        // Heartbeats are frequent, and those that are missing show up each second.
+        // Heartbeats are too frequent to update for. The tick each second detects missed heartbeats.
         if (kind !== 'session' && kind !== 'other') this.#planDraw();
       },
       stale: (failure) => {
@@ -87,7 +87,7 @@ export class Feed {
     return this.#view.run(signal);
   }
 
-  /** Calls the listener with everything, and then with each change. The returned function ends that. */
+  /** Sends the listener the full state, and then each change. Returns a function that unsubscribes. */
   subscribe(listener: Listener): () => void {
     const isFresh = this.#cluster.clock.now() - this.#drawnAt < FRESH_MS;
     if (this.#listeners.size === 0 && !isFresh) this.#draw();
@@ -135,7 +135,7 @@ export class Feed {
     void lookAround(this.#cluster.transport, snapshot).then((known) => (this.#known = known));
   }
 
-  /** Not with each drawing, as it takes longer. */
+  /** Detects problems. Throttled separately from the rows, because it is slower. */
   #check(snapshot: Snapshot, at: number): Message['troubles'] {
     if (at < this.#checkNotBefore) return undefined;
     const troubles = this.#picture.check(snapshot, this.#known);

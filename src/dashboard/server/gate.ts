@@ -1,12 +1,12 @@
 import { randomBytes, timingSafeEqual } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
 
-/** No other site can have these names. The port may be any, as a tunnel has its own. */
+/** No other site can use these host names. Any port is accepted, because a tunnel may use a different one. */
 const LOOPBACK = /^(?:127\.0\.0\.1|localhost|\[::1\])(?::(\d{1,5}))?$/;
 
 /**
- * Lets in only who knows the secret: the user who has started the program. Other users of the machine can connect, and other
- * sites can make the browser send requests, but neither gets any data.
+ * Admits only requests that carry the secret, which only the user who started the dashboard knows. Other local users
+ * can connect, and other sites can make the browser send requests, but neither gets any data.
  */
 export class Gate {
   readonly #secret = randomBytes(32).toString('base64url');
@@ -24,7 +24,7 @@ export class Gate {
     return `${cookieName(headers)}=${this.#secret}; HttpOnly; SameSite=Strict; Path=/`;
   }
 
-  /** Whether the address is ours, and not a name of another site that leads to this machine. */
+  /** Whether Host and Origin name this server. Protects against DNS rebinding. */
   isOurs({ host = '', origin }: IncomingHttpHeaders): boolean {
     return LOOPBACK.test(host) && (origin === undefined || origin === `http://${host}`);
   }
@@ -33,7 +33,7 @@ export class Gate {
     return key !== null && isEqual(key, this.#secret);
   }
 
-  /** Whether our own page has sent the request, or the user typed its address. */
+  /** Whether the request has the cookie, and comes from our own page or from the address bar. */
   admits(headers: IncomingHttpHeaders): boolean {
     const prefix = `${cookieName(headers)}=`;
     const own = headers.cookie?.split('; ').find((one) => one.startsWith(prefix));
@@ -41,7 +41,9 @@ export class Gate {
   }
 }
 
-/** Whether a whole window navigates here from another site, as after a click in a chat. Frames and scripts do not count. */
+/**
+ * Whether this is a top-level navigation from another site, such as a link in a chat. Frames and scripts do not count.
+ */
 export function isLinkFromOtherSite(headers: IncomingHttpHeaders): boolean {
   return headers['sec-fetch-dest'] === 'document' && isFromOtherSite(headers);
 }
@@ -50,12 +52,12 @@ function isFromOtherSite({ 'sec-fetch-site': site = 'none' }: IncomingHttpHeader
   return site !== 'none' && site !== 'same-origin';
 }
 
-/** Browsers send cookies to all ports of a host, so the name has the port that the browser uses. */
+/** Browsers send cookies to all ports of a host, so the cookie name includes the port that the browser uses. */
 function cookieName({ host = '' }: IncomingHttpHeaders): string {
   return `leasehold-${LOOPBACK.exec(host)?.[1] ?? '80'}`;
 }
 
-/** Takes as long for a good guess as for a bad one. */
+/** Compares in constant time. */
 function isEqual(guess: string, secret: string): boolean {
   const [a, b] = [Buffer.from(guess), Buffer.from(secret)];
   return a.length === b.length && timingSafeEqual(a, b);

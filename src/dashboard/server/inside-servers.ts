@@ -24,14 +24,14 @@ import type { Found, Inside, Row, Served, SubjectId } from '../shared/messages.t
 import { livingServers, lockRow } from './rows.ts';
 import { servedNames, servedSubject } from './subjects.ts';
 
-/** The same question is not asked again before, however many pages want to know. */
+/** How long a query result is cached and shared between pages. */
 const FRESH_MS = 1_000;
-/** A list takes the servers and the network more. */
+/** Lists are cached for longer, because they put more load on the servers and the network. */
 const FRESH_LIST_MS = 5_000;
-/** Without a question for so long, the connections end. */
+/** Connections are closed after this long without a query. */
 const IDLE_MS = 60_000;
 const DEADLINE_MS = 3_000;
-/** A search does not wait longer for a server. */
+/** How long a search waits for each server. */
 const PATIENCE_MS = 1_500;
 const MOST_SERVERS = 10;
 const MOST_NAMES = 10;
@@ -39,16 +39,16 @@ const MOST_LOCKS = 100;
 
 type Client = Pick<Leasehold, 'server' | 'close'>;
 
-/** Tells of locks that are in the memory of lock servers. Connects to these only while somebody asks. */
+/** Queries the locks that lock servers keep in memory. Connects on demand, and disconnects when idle. */
 export class LockServers {
   readonly #cluster: Cluster;
   readonly #connect: (namespace: string) => Promise<Client>;
   readonly #snapshot: () => Snapshot;
   readonly #connected = new Map<string, { readonly client: Promise<Client>; forget: () => void }>();
-  /** What was asked a moment ago, by the question. */
+  /** Recent results, keyed by query. */
   readonly #answers = new Map<string, Promise<unknown>>();
 
-  /** @param snapshot - the Leases at this moment */
+  /** @param snapshot - returns the current Leases */
   constructor(
     cluster: Cluster,
     snapshot: () => Snapshot,
@@ -73,7 +73,7 @@ export class LockServers {
     }
   }
 
-  /** Finds locks by their whole names. A server that does not answer soon is left out, until somebody asks again. */
+  /** Finds locks by exact name. A server that does not respond in time is omitted from this result. */
   async find(names: readonly string[]): Promise<Found> {
     const wanted = names.slice(0, MOST_NAMES);
     const asked = await Promise.allSettled(
@@ -156,7 +156,7 @@ export class LockServers {
         .filter((one) => one.namespace === namespace)
         .map((one) => [one.lease, one]),
     );
-    // The locks and the sessions are from different moments, so a missing session may have just begun or ended in order.
+    // Locks and sessions were read at different times, so a missing session may have just started or ended normally.
     for (const { session } of told.flatMap(entriesOf)) {
       if (!sessions.has(session)) sessions.set(session, unreadSession(session, namespace, at));
     }
@@ -164,7 +164,7 @@ export class LockServers {
     return locks.map((one) => snapshot.view(one));
   }
 
-  /** Answers the same question with the same answer for a moment. */
+  /** Runs the query, or returns its cached result. The result is cached for `ttlMs` after it arrives. */
   #once<Answer>(question: string, fresh: number, query: () => Promise<Answer>): Promise<Answer> {
     const known = this.#answers.get(question);
     if (known) return known as Promise<Answer>;
@@ -183,7 +183,7 @@ export class LockServers {
     if (!connected) {
       connected = { client: this.#connect(namespace), forget: () => undefined };
       this.#connected.set(namespace, connected);
-      // Another question tries again.
+      // Forget a failed connection, so that the next query reconnects.
       connected.client.catch(end);
     }
     connected.forget();
@@ -203,9 +203,11 @@ export class LockServers {
   }
 }
 
-/** Uses the access of the open cluster: the kubeconfig may name another cluster by now, or may never have named this one. */
+/**
+ * Reuses the open cluster's credentials: the kubeconfig may have changed since, or may never have named this cluster.
+ */
 function connectIn(cluster: Cluster, namespace: string): Promise<Client> {
-  // The client closes its transport.
+  // The client needs its own transport, because it closes it.
   const own = { ...cluster, namespace, transport: new Transport(cluster.access, cluster.clock) };
   const purpose = { networkOf: forwardingNetwork };
   return connectTo(() => Promise.resolve(own), { onEvent: warnings() }, purpose);

@@ -22,20 +22,20 @@ import {
   type Surroundings,
 } from '../shared/messages.ts';
 
-/** Reads what is known besides the Leases. What may not be read is left out. */
+/** The timeout of each request for Pods, Deployments and field managers. Data that cannot be read is omitted. */
 
 const DEADLINE_MS = 3_000;
 const MOST_SERVICES = 20;
 const MOST_PODS = 20;
 const MOST_PODS_OF_SERVICE = 100;
 
-/** What is known of all Leases. */
+/** Information that complements the Leases, mostly from Pods. */
 export interface Known {
-  /** Sessions whose container was started again, so that their process has ended. */
+  /** Sessions whose container has restarted, which proves that their process has exited. */
   readonly restarted: ReadonlySet<string>;
-  /** Of locks that cannot be read, by the key of the lock. */
+  /** Unreadable holder entries, by lock key. */
   readonly damage: ReadonlyMap<string, readonly Damage[]>;
-  /** Of lock servers, by their keys. */
+  /** The Pods of each lock server, by server key. */
   readonly pods: ReadonlyMap<string, ServicePods>;
 }
 
@@ -45,7 +45,7 @@ export const NOTHING_KNOWN: Known = {
   pods: new Map(),
 };
 
-/** Finds out which holders and servers have ended, and who damaged a lock. Never rejects. */
+/** Finds out which holders and servers have exited, and who wrote unreadable lock entries. Never rejects. */
 export async function lookAround(transport: Transport, snapshot: Snapshot): Promise<Known> {
   const [pods, restarted] = await Promise.all([
     servicePods(transport, snapshot),
@@ -63,7 +63,7 @@ export async function lookAround(transport: Transport, snapshot: Snapshot): Prom
   return { pods, restarted, damage };
 }
 
-/** What the page of one subject shows besides its Lease. */
+/** Reads the Events, nodes and unreadable entries that the page of one subject shows in addition to its Lease. */
 export async function surroundingsOf(
   transport: Transport,
   subject: SubjectId,
@@ -104,7 +104,7 @@ function partiesOf(view: View): readonly { readonly pod: string | null }[] {
   }
 }
 
-/** The entries of holders that cannot be read, and who wrote them last. Empty if the Lease cannot be read. */
+/** Returns the unreadable holder entries and their last writers. Empty if the request for the Lease fails. */
 async function damageOf(
   transport: Transport,
   { namespace, lease }: Pick<SubjectId, 'namespace' | 'lease'>,
@@ -141,7 +141,9 @@ interface Deployment {
   readonly spec?: Pick<V1DeploymentSpec, 'replicas'>;
 }
 
-/** The Pods of all lock servers, by the keys of these. Sends two GETs for each; needs `list` on deployments and pods. */
+/**
+ * Reads the Pods of each lock server, by server key. Sends two GETs per server; needs `list` on deployments and pods.
+ */
 async function servicePods(
   transport: Transport,
   snapshot: Snapshot,
@@ -183,7 +185,7 @@ export function podsIn(deployments: readonly Deployment[], pods: readonly Pod[])
 
 type Told = NonNullable<ServicePods['ended']>;
 
-/** When and why containers of the Pod have ended, or the Pod was evicted. */
+/** Returns when and why the Pod's containers terminated, or the Pod was evicted. */
 function endOf({ metadata, status }: Pod): Told[] {
   const { reason, message, containerStatuses = [] } = status ?? {};
   const ends = containerStatuses.flatMap(({ state, lastState }) =>
@@ -203,7 +205,7 @@ function stuck({ metadata, status }: Pod): Pick<Told, 'pod' | 'why'> | undefined
   const placing = conditions.find(({ type }) => type === 'PodScheduled');
   const waiting = containerStatuses.flatMap(({ state }) => state?.waiting?.reason ?? []);
   const why = placing?.status === 'False' ? placing.message : waiting[0];
-  // Every new Pod says so for a moment.
+  // Every new Pod is briefly in `ContainerCreating`.
   if (why === undefined || why === 'ContainerCreating') return undefined;
   return { pod: metadata.name, why: why.replace(/\.$/, '') };
 }

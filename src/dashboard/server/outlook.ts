@@ -14,7 +14,7 @@ const MOST_NAMES = 5;
 const SAFE: Risk = { tone: 'good', text: 'Two processes cannot hold the lock at once.' };
 const STEAL: Risk = { tone: 'bad', text: 'Two processes may work at once.' };
 
-/** What the page knows of those whom a repair hits. Facts and texts replace those of the command. */
+/** A preview of a repair's effect on the holders. Its facts and texts replace those of the CLI command. */
 interface Outlook extends Pick<Question, 'risk'> {
   readonly facts?: Question['facts'];
   readonly said?: readonly string[];
@@ -100,7 +100,7 @@ export function lockNamed(
   return facts && snapshot.view(facts);
 }
 
-/** Why its process has probably ended. Undefined if it is alive. */
+/** Explains why the session's process has probably exited. Undefined if it is alive. */
 async function whyHarmless(
   session: SessionFacts | undefined,
   snapshot: Snapshot,

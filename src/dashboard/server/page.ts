@@ -13,7 +13,7 @@ import { spansOf } from './timeline.ts';
 
 const NEXT_TICKS = 5;
 
-/** What the page of one subject shows, but for what has to be asked for. */
+/** Builds the page of one subject, except for the parts that need further requests. */
 export function pageOf(snapshot: Snapshot, subject: Subject, changes: readonly Change[]): Page {
   const facts = factsOf(snapshot, subject);
   const view = facts && facts.kind !== 'other' ? snapshot.view(facts) : undefined;
@@ -35,7 +35,7 @@ export function pageOf(snapshot: Snapshot, subject: Subject, changes: readonly C
   };
 }
 
-/** Undefined if the subject has no Lease, or that is of another kind. */
+/** Undefined if the subject has no Lease, or the Lease is of another kind. */
 export function factsOf(snapshot: Snapshot, subject: SubjectId): Facts | undefined {
   const { kind, namespace, lease } = subject;
   const facts = snapshot.facts.find((one) => one.lease === lease && one.namespace === namespace);
@@ -47,7 +47,7 @@ function deadlockOf(
   snapshot: Snapshot,
   { namespace, lease, holders, queue }: LockView,
 ): DeadlockView | undefined {
-  // The search looks at all locks, which takes long.
+  // Deadlock detection scans all locks, so skip it if this lock cannot be part of one.
   if (holders.length === 0 || queue.length === 0) return undefined;
   return lastingDeadlocks(snapshot).find(({ members }) =>
     members.some(({ holds }) => holds.lease === lease && holds.namespace === namespace),
@@ -57,7 +57,7 @@ function deadlockOf(
 function nextTicks({ plan }: ScheduleFacts, at: number): number[] {
   if (!plan) return [];
   const ticks: number[] = [];
-  // Somebody may have edited the plan so that it cannot be read.
+  // A manual edit may have made the schedule invalid.
   unlessThrown(() => {
     const all = ticksOf(plan);
     for (

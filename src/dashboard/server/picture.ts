@@ -5,14 +5,14 @@ import { rowsOf } from './rows.ts';
 import type { Known } from './look-around.ts';
 import { troublesIn } from './troubles.ts';
 
-/** For how long people see that a trouble has ended. */
+/** How long a resolved problem stays visible. */
 const MENDED_MS = 60_000;
-/** Locks that were released stay in the list for this long, so that it does not jump. */
+/** Released locks stay in the list for this long, so that its rows do not jump. */
 const PAST_MS = 60_000;
-/** A search finds the latest of them. */
+/** How many recently released locks are kept for the search. */
 const MOST_FREE = 1_000;
 
-/** What all pages show: each drawing tells what is different from the last one. */
+/** The rows and problems that all pages show. Each update returns the difference from the previous one. */
 export class Picture {
   readonly #rows = new Map<string, Row>();
   readonly #known = new WeakMap<Facts, Row>();
@@ -26,7 +26,7 @@ export class Picture {
     return this.#troubles;
   }
 
-  /** Returns rows that are different, and the keys of those that are gone. */
+  /** Updates the rows. Returns the changed rows and the keys of the removed ones. */
   draw(
     snapshot: Snapshot,
     pods?: Known['pods'],
@@ -48,7 +48,7 @@ export class Picture {
     return { rows, gone };
   }
 
-  /** Takes longer than {@link draw}. Undefined if the troubles are the same as before. */
+  /** Updates the problems, which is slower than updating the rows. Returns undefined if they have not changed. */
   check(snapshot: Snapshot, known: Known): readonly Trouble[] | undefined {
     const { at } = snapshot;
     const found = troublesIn(snapshot, known);
@@ -64,7 +64,7 @@ export class Picture {
     return troubles;
   }
 
-  /** Who has it may change again. */
+  /** Marks a problem as resolved. Called on every update, because the lock's holder may change again. */
   #mend(trouble: Trouble, at: number | null): Trouble {
     const { action: _, command: _command, ...rest } = trouble;
     const row = this.#rows.get(keyOf(trouble));
@@ -88,7 +88,7 @@ function isSame(a: Row, b: Row): boolean {
   return a === b || (Object.keys(b) as (keyof Row)[]).every((field) => a[field] === b[field]);
 }
 
-/** The latest of the locks that nobody uses any more. */
+/** Returns rows for the most recently released locks. */
 function freeLocks(rows: Iterable<Row>, at: number): Row[] {
   const nobody = { who: '', waiting: 0, waitsSince: undefined };
   const free = { state: 'released', tone: 'quiet', since: at, ...nobody } as const;

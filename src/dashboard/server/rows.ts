@@ -28,7 +28,7 @@ import {
 } from '../shared/messages.ts';
 import { isTerraform, terraformRow } from './terraform.ts';
 
-/** A search finds these many waiters of a lock. */
+/** How many waiters of each lock are searchable. */
 const MOST_WORDS = 50;
 
 const TONES: Readonly<Record<string, Tone>> = {
@@ -48,9 +48,9 @@ const TONES: Readonly<Record<string, Tone>> = {
 };
 
 /**
- * What the list shows, without the Leases that belong to another one.
+ * Builds the rows of the list. Leases that are part of another object get no row.
  *
- * @param known - keeps rows of locks for the next time, as there may be ten thousand
+ * @param cache - caches the rows of locks between calls, because there may be ten thousand
  */
 export function rowsOf(
   snapshot: Snapshot,
@@ -76,7 +76,7 @@ export function rowsOf(
   return [...rows, ...[...groups.values()].map((group) => shardsRow(snapshot, group))];
 }
 
-/** If so, the row depends only on the Lease of the lock. */
+/** Whether all holders and waiters are live. If so, the row depends only on the lock's Lease and can be cached. */
 function areAllLive({ namespace, holders, queue }: LockFacts, snapshot: Snapshot): boolean {
   const isLive = (entry: Entry): boolean => {
     const session = snapshot.sessionOf(namespace, entry);
@@ -111,11 +111,11 @@ export function subjectOf({ kind, namespace, name, lease }: View): Subject {
   return { kind: KINDS[kind], namespace, name, lease };
 }
 
-/** Those parts of a row that differ from {@link rowWith}. */
+/** The fields of a row that override the defaults of {@link rowWith}. */
 type Cells = Pick<Row, 'state'> & Partial<Row>;
 
 function rowWith(subject: Subject, cells: Cells): Row {
-  // Most other states pass by themselves, or as soon as somebody wants the lock.
+  // Other states are only warnings: most resolve on their own, or when a process next requests the lock.
   const tone = TONES[cells.state] ?? 'warn';
   return { ...subject, tone, who: '', since: null, waiting: 0, words: '', ...cells };
 }
@@ -129,7 +129,7 @@ export function lockRow(subject: Subject, view: LockView): Row {
   return rowWith(subject, lockCells(view));
 }
 
-/** @param expected - how many servers there should be */
+/** @param expected - the desired number of servers */
 function cellsOf(view: View, expected: number | null): Cells {
   switch (view.kind) {
     case 'Lock':
@@ -164,7 +164,7 @@ function lockCells(view: LockView): Cells {
   };
 }
 
-/** The process of a single holder, or how many there are. */
+/** Returns the name of the only holder, or a summary of several holders. */
 function whoHolds(view: LockView): string {
   const { permits, holders, mode } = view;
   if (permits) return `${String(permits.held)} of ${counted(permits.limit, 'permit')}`;
@@ -198,7 +198,7 @@ function jobCells(view: ScheduleView): Cells {
   };
 }
 
-/** Without those that were killed: others remove these. */
+/** Counts the live servers. A killed server stays listed until another server removes it. */
 export function livingServers({ servers }: LockServerView): number {
   return servers.filter(({ sessionState }) => sessionState === 'live').length;
 }
@@ -236,13 +236,13 @@ function stateCells({ what, says, changed, queue }: StateView): Cells {
   };
 }
 
-/** The number in the name of a shard, and the name that its shards have in common. */
+/** Splits the name of a shard's lock into the group name and the shard number. */
 function shardOf(name: string): { group: string; number: number } | undefined {
   const match = /^(.+)\.shard-(\d+)$/s.exec(name);
   return match ? { group: match[1] ?? '', number: Number(match[2]) } : undefined;
 }
 
-/** All shards of a group. */
+/** Builds one row that summarizes all shards of a group. */
 function shardsRow(snapshot: Snapshot, shards: readonly LockFacts[]): Row {
   const views = shards.map((facts) => snapshot.view(facts));
   const [{ namespace, name } = { namespace: '', name: '' }] = views;
@@ -260,7 +260,7 @@ function shardsRow(snapshot: Snapshot, shards: readonly LockFacts[]): Row {
   );
 }
 
-/** Who has which shard: each has its number as its name. */
+/** Builds one row per shard, with the shard number as its name. */
 export function shardOwners(snapshot: Snapshot, { namespace, lease: group }: SubjectId): Row[] {
   return snapshot.facts
     .flatMap((facts): Row[] => {

@@ -20,7 +20,7 @@ export interface DashboardFlags extends ClusterFlags {
   readonly readOnly?: true;
 }
 
-/** `leasehold dashboard`: runs until a signal. */
+/** `leasehold dashboard`: runs until the process receives a signal. */
 export async function runDashboard(
   flags: DashboardFlags,
   signals: SignalHandling,
@@ -49,10 +49,10 @@ const OPENERS: Partial<Record<NodeJS.Platform, readonly [command: string, ...wor
 };
 
 /**
- * Opens the address in the user's browser. Other users can see the words of a command line, so the browser gets a file that
- * only this user can read, and that leads to the address.
+ * Opens the address in the user's browser. The address contains the secret, and other users can see command-line
+ * arguments, so the browser is given a private file that redirects to it.
  *
- * @returns removes the file
+ * @returns a function that removes the file
  */
 async function openBrowser(address: string): Promise<() => Promise<void>> {
   const folder = await mkdtemp(join(tmpdir(), 'leasehold-dashboard-'));

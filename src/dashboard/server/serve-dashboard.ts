@@ -8,11 +8,11 @@ import { startWebServer } from './web-server.ts';
 
 const TRY_AGAIN_MS = 1_000;
 
-/** What the program adds to the start view. */
+/** Supplies a custom panel for the start page. */
 export interface PanelSource {
-  /** Calls the listener at once, and then with each change. The returned function ends that. */
+  /** Calls the listener immediately, and then on each change. Returns a function that unsubscribes. */
   subscribe(listener: (panel: Panel) => void): () => void;
-  /** Answers with undefined if there is no such button. */
+  /** Handles a button click. Returns undefined if there is no such button. */
   press(act: string): object | undefined;
 }
 
@@ -20,23 +20,24 @@ interface DashboardOptions extends Choice {
   /** Any free port by default. */
   readonly port?: number;
   readonly panel?: PanelSource;
-  /** Has the files of the page, if not that of the last build. */
+  /** The directory with the page's assets. Defaults to the build output. */
   readonly folder?: string | undefined;
 }
 
 export interface ServedDashboard extends AsyncDisposable {
   readonly address: string;
   /**
-   * Reads the Leases. Otherwise the first page does that: until then no code is loaded, and the API server is not asked.
+   * Starts watching the Leases. If it is not called, the first page request does so: until then, the dashboard's code
+   * is not loaded and no request is sent to the API server.
    *
-   * @returns a promise that rejects if the Leases may not be watched
-   * @throws LeaseholdError if they cannot be read now
+   * @returns `running`, which rejects if watching the Leases is forbidden
+   * @throws LeaseholdError if the initial list fails
    */
   readonly open: () => Promise<{ readonly running: Promise<void> }>;
 }
 
 /**
- * Resolves when the address can be opened.
+ * Resolves once the web server is listening.
  *
  * @param cluster - is closed together with the dashboard
  * @throws the error of `listen`
@@ -53,12 +54,12 @@ export async function serveDashboard(
       Dashboard.open(cluster, choice, ending.signal),
     );
     opened = opening;
-    // The next question tries again.
+    // After a failure, the next request retries.
     opening.catch(() => (opened = undefined));
     return opening;
   };
 
-  /** Sends the news as soon as there are any. Until then, the page says that it connects. */
+  /** Retries until the Leases can be listed, then streams updates. Until then, the page shows "Connecting". */
   const streamWhenOpen = async (
     send: (message: Message) => void,
     closed: AbortSignal,

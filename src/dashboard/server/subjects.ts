@@ -2,13 +2,13 @@ import { unlessThrown, invalid } from '../../util/errors.ts';
 import { checkNamespace, leaseName } from '../../protocol/lease-name.ts';
 import { kindNamed, type Subject } from '../shared/messages.ts';
 
-/** A lock in a lock server. Its `lease` has both names, without anything that a path or a hash would change. */
+/** Builds the subject for a lock on a lock server. Its `lease` is `SERVER/LOCK`, with both names URL-encoded. */
 export function servedSubject(namespace: string, server: string, lock: string): Subject {
   const lease = [server, lock].map(encodeURIComponent).join('/');
   return { kind: 'served', namespace, name: lock, lease };
 }
 
-/** The names in {@link servedSubject}. Undefined if the text has others. */
+/** Parses the `lease` that {@link servedSubject} builds. Undefined if it has another format. */
 export function servedNames(lease: string): { server: string; lock: string } | undefined {
   const names = unlessThrown(() => lease.split('/').map(decodeURIComponent)) ?? [];
   const [server, lock] = names;
@@ -16,7 +16,7 @@ export function servedNames(lease: string): { server: string; lock: string } | u
 }
 
 /**
- * The subject that the words of a path name: kind, namespace and Lease.
+ * Parses a subject from the path segments kind, namespace and Lease name.
  *
  * @throws LeaseholdError `INVALID_ARGUMENT`
  */
@@ -25,7 +25,7 @@ export function subjectIn([word, namespace = '', lease = '']: readonly string[])
   checkNamespace(namespace);
   const served = kind === 'served' ? servedNames(lease) : undefined;
   if (served) return servedSubject(namespace, served.server, served.lock);
-  // Only the name of a Lease stands for itself, so nothing else gets into a path of the API server.
+  // `leaseName` leaves only valid Lease names unchanged, so nothing else can get into an API server path.
   if (kind && kind !== 'served' && leaseName(lease).lease === lease)
     return { kind, namespace, name: lease, lease };
   throw invalid('the address has to name a kind and a Lease');

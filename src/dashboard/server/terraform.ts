@@ -3,7 +3,7 @@ import type { Facts, OtherFacts } from '../../inspect/facts.ts';
 import { shellWord } from '../../cli-runtime/output/text.ts';
 import { keyOf, type Page, type Row, type Subject, type Trouble } from '../shared/messages.ts';
 
-/** Runs take minutes, so one that has locked a state for longer has probably died. */
+/** Terraform runs take minutes, so a run that has locked a state for longer than this has probably died. */
 const LONG_MS = 3_600_000;
 
 type Locked = OtherFacts & { readonly terraform: TerraformLock };
@@ -16,7 +16,7 @@ function subjectOf({ namespace, lease }: Locked): Subject {
   return { kind: 'terraform', namespace, name: stateNameOf(lease), lease };
 }
 
-/** `force-unlock` has no flag for the workspace, and otherwise uses the selected one. */
+/** Sets `TF_WORKSPACE`, because `force-unlock` has no workspace flag and would use the selected workspace. */
 function commandOf({ program, id, workspace }: TerraformLock): string {
   const variable = workspace === undefined ? '' : `TF_WORKSPACE=${shellWord(workspace)} `;
   return `${variable}${program} force-unlock ${shellWord(id)}`;

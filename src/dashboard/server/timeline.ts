@@ -2,12 +2,12 @@ import type { Snapshot } from '../../inspect/snapshot.ts';
 import type { Change, ElectionView, LockView, View } from '../../inspect/views.ts';
 import { momentOf, nameOfProcess, type Action, type Span } from '../shared/messages.ts';
 
-/** Of one lock or election. */
+/** How many changes are kept per lock or election. */
 const MOST_CHANGES = 100;
-/** Locks and elections whose changes are kept. */
+/** For how many locks and elections changes are kept. */
 const MOST_SUBJECTS = 2_000;
 
-/** A span that goes on has the attempt by which its end is found. */
+/** A span with its attempt ID, which matches the change that ends the span. */
 interface Open extends Span {
   readonly attempt: string | null;
 }
@@ -15,10 +15,10 @@ interface Open extends Span {
 const BEGINNINGS = new Set<Change['type']>(['acquired', 'granted', 'leading']);
 const ENDINGS = new Set<Change['type']>(['released', 'lost', 'resigned']);
 
-/** Who got and lost each lock and election, also after its Lease was deleted. */
+/** Records who acquired and lost each lock and election. The history outlives the Lease. */
 export class History {
   readonly #changes = new Map<string, Change[]>();
-  /** When the Pods of sessions were deleted by this program. */
+  /** For each session whose Pod was deleted from this dashboard, the time of the deletion. */
   readonly #deleted = new Map<string, number>();
 
   add(change: Change): void {
@@ -46,7 +46,7 @@ export class History {
     });
   }
 
-  /** Its processes release their locks from then on because of that. */
+  /** Records a Pod deletion, so that the timeline attributes later releases by its sessions to it. */
   podDeleted({ namespace, target }: Action, snapshot: Snapshot, at: number): void {
     for (const one of snapshot.facts) {
       const isIts = one.kind === 'session' && one.pod === target && one.namespace === namespace;
@@ -67,13 +67,13 @@ const GOING_ON = {
   waitedSeconds: null,
 } as const;
 
-/** Who had it when, the latest first: from the changes that were seen, and what the Lease itself tells. */
+/** Builds the holder timeline, newest first, from the observed changes and the current Lease. */
 export function spansOf(changes: readonly Change[], view: View | undefined): Span[] {
   const spans: Open[] = [];
   for (const change of changes) {
     const { type, attempt, process, session, from, time, waitedSeconds } = change;
     const who = process ?? session ?? 'unknown';
-    // The next leader has taken over, so the last one is no leader any more.
+    // A new leader has taken over, which ends the previous leader's span.
     if (type === 'leading' && from !== null && from !== process) {
       end(spans, change, from, `followed by ${process ?? 'another one'}`);
     }
@@ -93,7 +93,7 @@ function isSame(span: Open, known: Open): boolean {
   return span.who === known.who && (span.until === null) === (known.until === null);
 }
 
-/** Adds the span if its beginning was not seen. */
+/** Ends the matching span, or adds a finished span if its start was not observed. */
 function end(spans: Open[], change: Change, who: string, ending: string): void {
   const { attempt, time, heldSeconds, type } = change;
   const until = momentOf(time);
@@ -118,7 +118,7 @@ function holding({ holders }: LockView): Open[] {
   });
 }
 
-/** A Lease tells of the present term, and of the one before. */
+/** Returns spans for the current and the previous term, which are both recorded in the Lease. */
 function led({ leader, since, last }: ElectionView): Open[] {
   const now = leader === null ? [] : [{ ...GOING_ON, who: leader, since: momentOf(since) }];
   if (!last) return now;

@@ -32,15 +32,15 @@ import { livingServers, subjectOf } from './rows.ts';
 import type { Known } from './look-around.ts';
 import { isTerraform, terraformTrouble } from './terraform.ts';
 
-/** A queue that stands still for a minute is shown, with the default ttl of 15 s. */
+/** A queue is reported after making no progress for this many TTLs: a minute with the default TTL of 15 s. */
 const PATIENCE_TTLS = 4;
-/** From here on a living holder counts as hanging. */
+/** A live holder that blocks others for this long counts as hung. */
 const LONG_SECONDS = 300;
-/** For how long people should know that a leader was replaced as it did not renew. */
+/** How long to report that a leader was replaced because it stopped renewing. */
 const TOLD_SECONDS = 600;
 const MOST_SKIPPED = 1_000;
 
-/** What needs attention in all of these Leases: the worst first, then the latest. */
+/** Finds the problems in all Leases, sorted by severity and then newest first. */
 export function troublesIn(snapshot: Snapshot, known: Known): Trouble[] {
   const deadlocks = lastingDeadlocks(snapshot);
   const blocked = new Set(deadlocks.flatMap(locksIn));
@@ -63,7 +63,7 @@ function weight({ tone }: Trouble): number {
   return tone === 'bad' ? 1 : 0;
 }
 
-/** What the checks of `leasehold doctor` find. */
+/** Runs the checks of `leasehold doctor` on one namespace. */
 function troublesInNamespace(snapshot: Snapshot, known: Known): Trouble[] {
   const { facts } = snapshot;
   const namespace = facts[0]?.namespace ?? '';
@@ -82,7 +82,7 @@ function troublesInNamespace(snapshot: Snapshot, known: Known): Trouble[] {
     ...findings.flatMap((finding) => ofFinding(finding, viewOf, known)),
     ...facts.flatMap((one) => ofFacts(one, snapshot, findings, known)),
   ];
-  // One line for each subject: the first check says the most.
+  // Keep one problem per subject: the first check is the most informative.
   return [...Map.groupBy(troubles, keyOf).values()].flatMap(([first]) => first ?? []);
 }
 
@@ -108,7 +108,7 @@ function ofFinding(
   });
 }
 
-/** What the checks tell in other words, or not at all. */
+/** Finds the problems that `leasehold doctor` words differently or does not report. */
 function ofFacts(
   facts: Facts,
   snapshot: Snapshot,
@@ -131,7 +131,7 @@ function about(view: View): Subject & Pick<Trouble, 'id' | 'affected' | 'since'>
   return { ...subjectOf(view), id: keyOfView(view), affected: waiters(view), since: null };
 }
 
-/** Those who wait for it, by the names of their processes. */
+/** Lists the waiters by process name. */
 function waiters(view: View): string {
   if (view.kind !== 'Lock' || view.queue.length === 0) return '';
   const names = [...new Set(view.queue.map(nameOfProcess))];
@@ -149,7 +149,7 @@ function deadlock(view: DeadlockView, snapshot: Snapshot): Trouble {
   const { remedy } = deadlocked(view);
   const action = endDeadlock(view, snapshot);
   const every = members.map(({ holds }): Subject => ({ kind: 'lock', ...holds }));
-  // Several processes may share one.
+  // Remove duplicates: several processes may hold the same lock.
   const locks = [...new Map(every.map((lock) => [keyOf(lock), lock])).values()];
   const [{ namespace, name, lease } = { namespace: '', name: '', lease: '' }] = locks;
   return {
@@ -220,7 +220,7 @@ function deserted(view: LockView, remedy: string): Trouble {
   return { ...about(view), since, tone: 'warn', state: 'deserted', sentence, remedy };
 }
 
-/** Only a process that holds something is in anybody's way. */
+/** Reports an overdue session, but only if it holds a lock and so can block others. */
 function silentProcess(view: SessionView): Trouble[] {
   const { holds, lease, namespace, renewed } = view;
   if (holds.length === 0) return [];

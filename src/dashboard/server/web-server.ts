@@ -8,12 +8,12 @@ import { bodyOf, listen } from '../../cli-runtime/http.ts';
 import { Gate, isLinkFromOtherSite } from './gate.ts';
 import type { Message } from '../shared/messages.ts';
 
-/** A page that does not read has to connect again, and then gets everything anew. */
+/** A page that falls this far behind is disconnected. It gets the full state when it reconnects. */
 const MOST_UNREAD_BYTES = 50_000_000;
 
 const HTML = 'text/html; charset=utf-8';
 
-/** The files of the page. Nothing else is read. */
+/** The page's assets. No other file is served. */
 const FILES: Readonly<Record<string, readonly [file: string, type: string]>> = {
   '/': ['index.html', HTML],
   '/page.js': ['page.js', 'text/javascript; charset=utf-8'],
@@ -21,17 +21,17 @@ const FILES: Readonly<Record<string, readonly [file: string, type: string]>> = {
   '/icon.svg': ['icon.svg', 'image/svg+xml'],
 };
 
-/** The query makes this a new request: with only another fragment, the browser would stay on the document. */
+/** The query forces a new request: if only the fragment changed, the browser would not reload. */
 const ENTER = "location.replace('/?enter' + location.hash)";
 
-/** Contains nothing secret. It makes the browser request the page from our own origin, and so with the cookie. */
+/** Contains no secret. It makes the browser request the page again from our own origin, which includes the cookie. */
 const ENTRANCE = `<!doctype html><title>leasehold</title><link rel="icon" href="data:,"><script>${ENTER}</script><noscript>This page needs JavaScript.</noscript>\n`;
 const ENTRANCE_POLICY = `default-src 'none'; img-src data:; script-src 'sha256-${createHash('sha256').update(ENTER).digest('base64')}'; frame-ancestors 'none'`;
 
 const NEEDS_KEY = forbiddenPage(
   'This browser has not opened the dashboard since it was started. Open the whole address that the dashboard printed in its terminal, including <code>?key=…</code>. Through a tunnel, change only the port. After that, links to its pages work.',
 );
-/** Another site can read this page by DNS rebinding, so it does not say what runs here. */
+/** Another site can read this page through DNS rebinding, so it does not reveal which program runs here. */
 const NEEDS_LOOPBACK = forbiddenPage(
   'This server accepts only the host names <code>localhost</code>, <code>127.0.0.1</code> and <code>[::1]</code>. From another machine, forward its port, for example with <code>ssh -L</code>.',
 );
@@ -47,7 +47,7 @@ export interface Call {
 }
 
 export interface Handlers {
-  /** Answers with JSON. Undefined if there is nothing at this path. */
+  /** Returns the JSON response body, or undefined for an unknown path. */
   answer(call: Call): Promise<unknown>;
   /** Sends messages until the returned function is called. */
   stream(send: (message: Message) => void): () => void;
@@ -139,7 +139,7 @@ function send(response: ServerResponse, status: number, type: string, body: stri
   response.end(body);
 }
 
-/** Nothing of a stranger runs or is loaded, even if it got into the page. */
+/** Blocks all foreign scripts and resources, even if markup was injected into the page. */
 const CONTENT_POLICY = [
   "default-src 'none'",
   "script-src 'self'",

@@ -1,7 +1,7 @@
 import { cmd } from '../../cli-runtime/output/command-line.ts';
 import type { Action } from './messages.ts';
 
-/** The command that does the same. */
+/** Returns the CLI command that is equivalent to the action. */
 export function commandOf(action: Action, values: Readonly<Record<string, string>> = {}): string {
   const { repair, target, namespace, attempt } = action;
   const which = attempt === undefined ? [] : ['--attempt', attempt];

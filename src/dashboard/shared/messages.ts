@@ -3,12 +3,12 @@ import type { Invocation } from '../../cli-runtime/output/command-line.ts';
 import type { TerraformLock } from '../../protocol/terraform-lock.ts';
 import type { DeadlockView, EntryView, EventView, View } from '../../inspect/views.ts';
 
-/** What the server of `leasehold dashboard` and its page tell each other. Times are milliseconds since the epoch. */
+/** Messages between the server of `leasehold dashboard` and its page. Times are milliseconds since the epoch. */
 
-/** `bad`: nothing goes on. `warn`: somebody should look. `good`: it works. `quiet`: nobody uses it. */
+/** Severity. `bad`: blocked. `warn`: needs attention. `good`: healthy. `quiet`: unused. */
 export type Tone = 'bad' | 'warn' | 'good' | 'quiet';
 
-/** In the order in which the page offers them, with its words for one and for all of them. */
+/** The kinds in display order, each with its singular and plural label. */
 export const KINDS = {
   lock: ['lock', 'Locks'],
   election: ['election', 'Elections'],
@@ -34,7 +34,7 @@ export interface SubjectId {
   readonly lease: string;
 }
 
-/** What has a page of its own. */
+/** An object that has its own page, such as a lock or an election. */
 export interface Subject extends SubjectId {
   /** The name that applications use. */
   readonly name: string;
@@ -44,42 +44,42 @@ export interface Subject extends SubjectId {
 export interface Row extends Subject {
   readonly state: string;
   readonly tone: Tone;
-  /** Who holds, leads, runs or serves. */
+  /** The holder, leader, runner or servers. */
   readonly who: string;
   readonly since: number | null;
   readonly waiting: number;
-  /** Of a lock: since when the first of its waiters waits. */
+  /** Locks only: when the oldest waiter started to wait. */
   readonly waitsSince?: number | undefined;
-  /** What else a search finds it by: sessions, Pods and attempts. */
+  /** Additional search terms: sessions, Pods and attempts. */
   readonly words: string;
-  /** What frees it, for a terminal. */
+  /** The shell command that unlocks the subject. */
   readonly command?: string;
-  /** A lock that nobody has used for a while. Only a search shows it. */
+  /** Set for a lock that has been unused for a while. It appears only in search results. */
   readonly isPast?: true;
 }
 
-/** One line of what needs attention. */
+/** One entry in the "Needs attention" list. */
 export interface Trouble extends Subject {
-  /** Of this trouble, as long as it lasts. */
+  /** Stable for as long as the problem lasts. */
   readonly id: string;
   readonly tone: Tone;
   readonly state: string;
-  /** All locks of a deadlock. The trouble is about the first one. */
+  /** All locks of a deadlock. The first one is the problem's subject. */
   readonly locks?: readonly Subject[];
   readonly since: number | null;
   readonly sentence: string;
-  /** The way to mend it, for a terminal. */
+  /** How to fix the problem from a terminal. */
   readonly remedy: string;
   readonly affected: string;
   readonly action?: ActionChoice;
-  /** The whole remedy, if it is a command. */
+  /** Set if the remedy is just one command. */
   readonly command?: string;
 }
 
 export type Repair =
   'ask' | 'take' | 'revoke' | 'resign' | 'pause' | 'resume' | 'trigger' | 'resize' | 'delete-pod';
 
-/** Something that a person can do, as a button. */
+/** An operation that the page offers as a button. */
 export interface Action {
   readonly repair: Repair;
   readonly label: string;
@@ -87,50 +87,50 @@ export interface Action {
   /** The lock, election, job, session or Pod. */
   readonly target: string;
   readonly attempt?: string;
-  /** The lock that the Pod holds for too long. If it does not hold it any more, it is not deleted. */
+  /** The lock that the Pod has held for too long. The Pod is not deleted if it no longer holds this lock. */
   readonly lock?: string;
-  /** In a deadlock: the lock that the Pod waits for. If it does not wait for it any more, it is not deleted. */
+  /** In a deadlock: the lock that the Pod waits for. The Pod is not deleted if it no longer waits for this lock. */
   readonly waitsFor?: string;
-  /** In a deadlock: all Pods that could be deleted, this one first. */
+  /** In a deadlock: all Pods that could be deleted, starting with `target`. */
   readonly choices?: readonly Choice[];
-  /** Whether it belongs behind "more". */
+  /** Whether the button is hidden in the "More" menu. */
   readonly isLast?: true;
 }
 
-/** One of several Pods, of which one has to go. */
+/** A Pod that could be deleted to break a deadlock. */
 export interface Choice extends Required<Pick<Action, 'target' | 'lock' | 'waitsFor'>> {
-  /** Since when it waits. */
+  /** When the Pod started to wait. */
   readonly since: number;
 }
 
 /** The state of the connection to the API server. */
 export interface Link {
   readonly works: boolean;
-  /** Since when it does not. */
+  /** When the connection failed. */
   readonly since: number | null;
   readonly why: string;
-  /** Whether the credentials are the reason. */
+  /** Whether the failure is caused by the credentials. */
   readonly needsLogin?: boolean;
 }
 
-/** Of the Leases. The first one has everything, the next ones what has changed. */
+/** An update on the Leases. The first one has the full state, and later ones only the changes. */
 export interface News {
-  /** The clock of the API server. */
+  /** The current time by the API server's clock. */
   readonly at: number;
   readonly link: Link;
   readonly isAll: boolean;
   readonly rows: readonly Row[];
-  /** Keys of rows that are gone. */
+  /** Keys of the removed rows. */
   readonly gone: readonly string[];
-  /** Keys of rows whose page has changed. */
+  /** Keys of the rows whose detail page has changed. */
   readonly touched: readonly string[];
 }
 
-/** Who held a lock or led, from when until when. */
+/** The period during which one process held a lock or was the leader. */
 export interface Span {
   readonly who: string;
   readonly since: number | null;
-  /** Null as long as it goes on. */
+  /** Null if the span has not ended. */
   readonly until: number | null;
   /** How it ended: `handed over`, `released`, `lost`, and why. */
   readonly ending: string;
@@ -139,72 +139,72 @@ export interface Span {
 }
 
 export interface ActionChoice extends Action {
-  /** What is missing, if this user may not do it. */
+  /** Describes the missing permission, if the user may not run this action. */
   readonly forbidden?: string;
 }
 
 /** The page of one subject. */
 export interface Page {
   readonly subject: Subject;
-  /** Undefined if its Lease is gone. Then only the timeline tells of it. */
+  /** Undefined if the Lease was deleted. Only the timeline is shown then. */
   readonly view?: View | undefined;
-  /** Of a locked state of Terraform or OpenTofu. */
+  /** Only for a locked Terraform or OpenTofu state. */
   readonly terraform?: TerraformLock & { readonly command: string };
-  /** Of a lock server. */
+  /** Only for a lock server. */
   readonly pods?: ServicePods | undefined;
-  /** Of a lock that a lock server has. */
+  /** Only for a lock on a lock server. */
   readonly served?: Served;
   readonly spans: readonly Span[];
   readonly advice: readonly Advice[];
   readonly deadlock?: DeadlockView | undefined;
-  /** The next ones of a job: milliseconds since the epoch. */
+  /** A job's next ticks, in milliseconds since the epoch. */
   readonly ticks: readonly number[];
-  /** Each by its number, with who has it. */
+  /** One row per shard, with its number and its owner. */
   readonly shards: readonly Row[];
   readonly actions: readonly ActionChoice[];
 }
 
-/** A lock of a lock server has no Lease. In its {@link Subject}, that is `SERVER/LOCK`, each part encoded as in an address. */
+/** A lock on a lock server. It has no Lease, so {@link Subject.lease} is `SERVER/LOCK`, with both names URL-encoded. */
 export interface Served {
-  /** Undefined if nobody uses it, or its server cannot be asked. */
+  /** Undefined if the lock is unused, or the query to its server failed. */
   readonly row?: Row;
-  /** Why the server cannot be asked. */
+  /** Why the query to the server failed. */
   readonly problem?: string;
 }
 
-/** The locks in lock servers that a search finds. */
+/** The result of searching the lock servers for locks. */
 export interface Found {
   readonly rows: readonly Row[];
-  /** Of those servers that cannot be asked. */
+  /** The errors of the servers that could not be queried. */
   readonly problems: readonly string[];
 }
 
 /** The locks of one lock server. */
 export interface Inside {
-  /** The first ones by name. */
+  /** The first locks, sorted by name. */
   readonly rows: readonly Row[];
   readonly total: number;
-  /** Parts that recover from the crash of a server, and when all of them have done so at the latest. */
+  /** How many partitions are recovering from a server crash, and the latest time by which they will have recovered. */
   readonly recovering: { readonly parts: number; readonly until: number | null } | null;
   readonly problem?: string;
 }
 
-/** What the cluster tells of the Pods of a lock server. */
+/** The status of a lock server's Pods. */
 export interface ServicePods {
-  /** Null if that cannot be read. */
+  /** The desired number of replicas. Null if the Deployment cannot be read. */
   readonly expected: number | null;
-  /** The last one that has ended, if a Pod still tells of it. */
+  /** The most recent container termination that a Pod's status still records. */
   readonly ended: { readonly pod: string; readonly why: string; readonly at: number | null } | null;
-  /** One that does not start. */
+  /** A Pod that fails to start. */
   readonly stuck: { readonly pod: string; readonly why: string } | null;
 }
 
-/** What takes more requests, and is read once. */
+/** Details of a subject that need extra requests, and so are not read on every update. */
 export interface Surroundings {
-  /** Null if they cannot be read. */
+  /** Null if the Events cannot be read. */
   readonly events: readonly EventView[] | null;
   readonly nodes: Readonly<Record<string, string>>;
-  /** The annotations of holders that cannot be read, and who wrote them. */
+  /** The unreadable holder annotations, and who wrote them. */
   readonly damage: readonly Damage[];
 }
 
@@ -217,13 +217,13 @@ export interface Damage {
 
 /** What a dialog shows before a repair. */
 export interface Question {
-  /** Undefined if the repair has ended without a question. */
+  /** Undefined if the repair ended without needing confirmation. */
   readonly id?: string;
   readonly facts: readonly (readonly [name: string, text: string])[];
   readonly said: readonly string[];
-  /** Whether two processes may work at once. Undefined if it is about no lock. */
+  /** Whether two processes may work at once. Undefined if the repair affects no lock. */
   readonly risk?: Risk | undefined;
-  /** What should be done first. */
+  /** An action that the user should take before this one. */
   readonly first?: ActionChoice | undefined;
 }
 
@@ -239,32 +239,32 @@ export interface Outcome {
   readonly watch?: Watch | undefined;
 }
 
-/** Holders that still had the lock after the repair. The page looks until they have released it. */
+/** Holders that still had the lock after the repair. The page polls until they have released it. */
 export interface Watch {
   readonly lock: SubjectId;
   readonly attempts: readonly string[];
-  /** What is true until then. */
+  /** The status to show until they have released it. */
   readonly text: string;
   readonly next: readonly ActionChoice[];
 }
 
-/** What the page knows from the beginning. */
+/** The dashboard's configuration, sent when a page connects. */
 export interface Setting {
-  /** Where the configuration comes from. */
+  /** The source of the cluster configuration, such as a kubeconfig. */
   readonly cluster: string;
   /** Host and port of the API server. */
   readonly server: string;
-  /** Null until it is known. */
+  /** Null until the user's name has been looked up. */
   readonly user: string | null;
-  /** For the commands that the page builds. Has the context, if a kubeconfig is used. */
+  /** Used to build the commands that the page shows. Includes the context if a kubeconfig is used. */
   readonly invocation: Invocation;
-  /** Null: all that the user may read. */
+  /** Null for all namespaces that the user may read. */
   readonly namespace: string | null;
   readonly isNamespaceMissing: boolean;
   readonly isReadOnly: boolean;
 }
 
-/** One message of the stream to the page: what has changed, and at first all of it. */
+/** One message of the event stream to the page. The first messages have the full state, and later ones the changes. */
 export interface Message {
   readonly setting?: Setting;
   readonly news?: News;
@@ -273,16 +273,16 @@ export interface Message {
 }
 
 /**
- * What a program can add to the start view of the dashboard that it serves, with words and buttons of its own: `npm run demo`
- * has its workers there. `leasehold dashboard` adds nothing.
+ * A custom section with texts and buttons that an embedding program can add to the start page. `npm run demo` shows its
+ * workers there. `leasehold dashboard` has no panel.
  */
 export interface Panel {
   readonly title: string;
   readonly text: string;
-  /** What to look at or to do next. */
+  /** Suggests what the user should watch or do next. */
   readonly hint: string;
   readonly groups: readonly Group[];
-  /** The latest first. */
+  /** Newest first. */
   readonly happened: readonly Happening[];
 }
 
@@ -292,7 +292,7 @@ export interface Group {
   readonly cards: readonly Card[];
 }
 
-/** Texts that are empty are left out. */
+/** Empty texts are not rendered. */
 export interface Card {
   readonly name: string;
   readonly tone: Tone;
@@ -304,7 +304,7 @@ export interface Card {
 
 export interface PanelButton {
   readonly label: string;
-  /** What the program is told when it is pressed. */
+  /** The value sent to the server when the button is clicked. */
   readonly act: string;
   readonly isDisabled: boolean;
 }
@@ -320,7 +320,7 @@ export function keyOf({ kind, namespace, lease }: SubjectId): string {
   return `${kind}/${namespace}/${lease}`;
 }
 
-/** How people know a process: by its Pod, if it has one. */
+/** The display name of a process: its Pod's name, if it has one. */
 export function nameOfProcess({
   pod,
   process,
@@ -329,7 +329,7 @@ export function nameOfProcess({
   return pod ?? process ?? session;
 }
 
-/** A time of a view. Null if there is none. */
+/** Parses a timestamp into milliseconds since the epoch. Null if it is missing or invalid. */
 export function momentOf(text: string | null | undefined): number | null {
   const moment = Date.parse(text ?? '');
   return Number.isNaN(moment) ? null : moment;

@@ -14,7 +14,7 @@ const MOST_AT_FIRST = 20;
 const MOST_SLOW = 2;
 const showsAll = signal(false);
 
-/** What is stuck: the worst first. */
+/** The "Needs attention" list, most severe problem first. */
 export function Attention() {
   const held = useRef<{ readonly choice: string; readonly lines: readonly Trouble[] }>(null);
   const { isOver, over } = useOver();
@@ -27,7 +27,7 @@ export function Attention() {
   const open = all.filter(({ tone }) => tone !== 'good').length;
   const isSearch = choice.trim() !== '';
   const shown = showsAll.value ? all : all.slice(0, MOST_AT_FIRST);
-  // The element stays, as one that is removed under the pointer does not hear that it leaves.
+  // Always render this element: if it were removed under the pointer, it would get no `pointerleave` event.
   return (
     <div class="steady" {...over}>
       {(all.length > 0 || !isSearch) && (
@@ -54,7 +54,7 @@ function subjectsOf(trouble: Trouble): readonly Subject[] {
   return trouble.locks ?? [trouble];
 }
 
-/** For the search, which also finds words of the sentence. */
+/** Converts a problem to rows for the search, which then also matches its description. */
 function rowsOf(trouble: Trouble): Row[] {
   const { sentence: who, affected: words } = trouble;
   return subjectsOf(trouble).map((one) => ({ ...trouble, ...one, who, waiting: 0, words }));
@@ -67,7 +67,7 @@ function Calm() {
     return <p class="calm">Unknown since {clockText(since, clock.value)}.</p>;
   }
   const { namespace, isNamespaceMissing } = setting.value ?? {};
-  // If a Lease has appeared, somebody has created the namespace meanwhile.
+  // If a Lease has appeared, the namespace has been created in the meantime.
   if (isNamespaceMissing && rows.value.size === 0) {
     return (
       <p class="calm">

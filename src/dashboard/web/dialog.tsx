@@ -23,10 +23,12 @@ import { request, requestAbout } from './requests.ts';
 import { isLive, now, target } from './store.ts';
 import { withClockTimes } from './times.ts';
 
-/** What the dialog is about. Undefined while none is open. */
+/** The action whose dialog is open, if any. */
 const asked = signal<Action | undefined>(undefined);
 
-/** Opens the dialog. Disabled while the page is out of date, and for users who lack the role, with its name. */
+/**
+ * Opens the action's dialog. Disabled while the page is out of date, or if the user lacks a role, which it then names.
+ */
 export function ActionButton({
   action,
   isMain = false,
@@ -53,18 +55,18 @@ export function ActionButton({
 interface Field {
   readonly name: 'reason' | 'permits';
   readonly label: string;
-  /** Whether the question depends on it, so that it has to be known before. */
+  /** Whether the value must be entered before the preview is loaded, because the preview depends on it. */
   readonly isFirst?: true;
 }
 
-/** What a person can say. */
+/** The input field of each repair that has one. */
 const FIELDS: Partial<Record<Repair, Field>> = {
   ask: { name: 'reason', label: 'Reason, for the holder (optional)' },
   pause: { name: 'reason', label: 'Reason, for others on call (optional)' },
   resize: { name: 'permits', label: 'Permits from now on', isFirst: true },
 };
 
-/** Facts that are times of the API server. */
+/** Facts whose values are API server timestamps. */
 const MOMENTS: ReadonlySet<string> = new Set(['began', 'since', 'renewed']);
 
 type Values = Readonly<Record<string, string>>;
@@ -167,7 +169,7 @@ function Asking({ first }: { first: Action }) {
   );
 }
 
-/** The question of a repair, and its result. A question that nobody will answer is declined. */
+/** Loads a repair's preview and confirms it. Declines the repair if the dialog closes without confirmation. */
 function useRepair(action: Action) {
   const [question, setQuestion] = useState<Question>();
   const [outcome, setOutcome] = useState<Outcome>();
@@ -219,7 +221,7 @@ function useRepair(action: Action) {
   };
 }
 
-/** Processes that wait for each other: one of them has to go. */
+/** Lets the user choose which Pod of a deadlock to delete. */
 function Choices({
   all,
   chosen,
@@ -258,7 +260,7 @@ function Choices({
   );
 }
 
-/** With times of the viewer. */
+/** Renders a fact, with timestamps in the viewer's time zone. */
 function readable(name: string, text: string): ComponentChildren {
   if (name === 'state') return withClockTimes(text, now.value);
   const at = MOMENTS.has(name) ? momentOf(text) : null;
@@ -301,7 +303,7 @@ function Ended({ outcome: { isDone, said, watch } }: { outcome: Outcome }) {
 const LOOK_EVERY_MS = 1_000;
 const MOST_NAMES = 5;
 
-/** Looks at the lock until these holders have released it. */
+/** Polls the lock until these holders have released it. */
 function Watched({ watch: { lock, attempts, text, next } }: { watch: Watch }) {
   const read = (): Promise<Page> => requestAbout<Page>('pages', lock);
   const page = useAnswer(keyOf(lock), read, LOOK_EVERY_MS);

@@ -2,10 +2,10 @@ import { signal } from '@preact/signals';
 import { useEffect, useRef, useState } from 'preact/hooks';
 
 /**
- * Asks again and again, each time so long after the last answer, while the page can be seen.
+ * Polls `load` while the page is visible, waiting `intervalMs` after each response.
  *
- * @param about - what is asked for: another one begins anew. Nothing is asked if it is empty
- * @param delay - before the first question, as somebody may still type
+ * @param about - identifies the query. Polling restarts when it changes, and stops when it is empty
+ * @param delay - milliseconds before the first request, to debounce typing
  */
 export function useAnswer<Answer>(
   about: string,
@@ -29,13 +29,13 @@ export function useAnswer<Answer>(
       load().then(
         (value) => {
           const text = JSON.stringify(value);
-          // The same answer changes nothing on the page.
+          // Keep the old state if the response is unchanged, to avoid a render.
           const take = (last: typeof answer) =>
             last?.about === about && last.text === text ? last : { about, text, value };
           if (!isOver) setAnswer(take);
           plan(every);
         },
-        // The header tells that the program does not answer.
+        // Just retry: the header already reports that the server is unreachable.
         () => plan(every),
       );
     };
@@ -48,10 +48,10 @@ export function useAnswer<Answer>(
   return answer?.about === about ? answer.value : undefined;
 }
 
-/** On its way to a button, the pointer may leave lines for a moment. */
+/** Grace period after the pointer leaves an element, which it may do briefly on its way to a button. */
 const LEFT_MS = 300;
 
-/** Whether the mouse is over an element, and what the element needs for that. */
+/** Returns whether the mouse is over an element, and the event handlers to attach to that element. */
 export function useOver() {
   const [isOver, setOver] = useState(false);
   const leaving = useRef(0);
@@ -69,25 +69,26 @@ export function useOver() {
 /** Whether the pointer is over the list, which then must not move. */
 export const isPointing = signal(false);
 
-/** While the pointer is over an element, scrolls by as much as what is above it grows. */
+/** Keeps an element in place while the pointer is over it, by scrolling when the content above it grows. */
 export function useSteadyPlace(isOver: boolean, element: () => HTMLElement | null): void {
   const { style } = document.documentElement;
   useEffect(() => () => void (style.minHeight = ''), []);
   useEffect(() => {
     if (!isOver) return undefined;
     isPointing.value = true;
-    // The browser does that by itself only sometimes, and both would scroll too far.
+    // Disable the browser's own scroll anchoring: it is unreliable, and together with ours it would scroll too far.
     style.overflowAnchor = 'none';
     const place = (): number => (element()?.getBoundingClientRect().top ?? 0) + scrollY;
     let last = place();
     const observer = new ResizeObserver(() => {
       const now = place();
       const before = scrollY;
-      // A page that fits into the window could not scroll.
+      // Make the page tall enough to scroll, even if its content fits in the window.
       style.minHeight = `calc(100vh + ${String(Math.ceil(before + now - last))}px)`;
       scrollBy(0, now - last);
       const rest = now - last - (scrollY - before);
-      // Browsers scroll by whole pixels. What is more than that could not be scrolled.
+      // Browsers scroll by whole pixels, so carry over a fraction. A larger remainder means that the page could not
+      // scroll.
       last = Math.abs(rest) < 1 ? now - rest : now;
     });
     observer.observe(document.body);

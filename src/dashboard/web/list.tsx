@@ -23,16 +23,16 @@ const TYPING_MS = 250;
 const MOST_NAMES = 10;
 const NOTHING: Found = { rows: [], problems: [] };
 
-/** Locks in lock servers that the search finds. */
+/** Search results from the lock servers. */
 const served = signal(NOTHING);
 const hasServers = computed(() => [...rows.value.values()].some(({ kind }) => kind === 'server'));
-/** All that can be listed: what is in Leases, and what the search finds elsewhere. */
+/** The rows from Leases, plus the search results from lock servers. */
 const all = computed((): Rows => {
   const found = served.value.rows;
   return found.length === 0 ? rows.value : withRows(rows.value, found);
 });
 
-/** Asks the lock servers for what somebody searches, as long as that is shown. */
+/** Polls the lock servers for the current search while the list is shown. */
 function useServed(): void {
   const wanted = hasServers.value ? query.value.trim() : '';
   const find = (): Promise<Found> => {
@@ -54,14 +54,14 @@ const matching = computed(() => {
 const counts = computed(() => countsOf(matching.value));
 const kinds = computed(() => countsOf([...rows.value.values()].filter(({ isPast }) => !isPast)));
 
-/** Processes have rows of their own only if somebody looks for them. */
+/** The rows to list. Processes appear only in search results, or if their kind is selected. */
 const found = computed(() => {
   const isWanted = ({ kind }: Row): boolean =>
     chosen.value === undefined ? isSearch.value || kind !== 'process' : kind === chosen.value;
   return matching.value.filter(isWanted);
 });
 
-/** Pixels, as in the style sheet. */
+/** The breakpoint and the row heights in pixels must match page.css. */
 const NARROW = matchMedia('(max-width: 700px)');
 const heightOf = (): number => (NARROW.matches ? 60 : 40);
 
@@ -98,7 +98,7 @@ function Choice({ kind, title, count }: { kind: Kind | undefined; title: string;
   );
 }
 
-/** Draws only the rows that can be seen. They keep their places while the pointer is over them. */
+/** Renders only the visible rows. Rows keep their positions while the pointer is over them. */
 function Table({ isNear }: { isNear: boolean }) {
   const list = useRef<HTMLDivElement>(null);
   const held = useRef<{ readonly choice: string; readonly rows: readonly Row[] }>(null);
@@ -189,7 +189,7 @@ function Nothing() {
   );
 }
 
-/** The arrow keys go from row to row. */
+/** Moves the focus between rows with the arrow keys. */
 function move(event: KeyboardEvent): void {
   const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
   const row = (event.target as HTMLElement).closest<HTMLElement>('[aria-rowindex]');

@@ -11,7 +11,7 @@ const MOST_WAITERS = 100;
 
 export function LockPart({ view }: { view: LockView }) {
   const { holders, queue, permits, probableHolders } = view;
-  // A lock server tells only of the first ones.
+  // A lock server returns only the first holders and waiters, together with the totals.
   const { holding = holders.length, waiting = queue.length } = view;
   return (
     <>

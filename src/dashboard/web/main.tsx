@@ -37,13 +37,13 @@ function App() {
   );
 }
 
-// The entrance adds a query, which does not belong in links that people share.
+// Remove the query that the entry redirect adds, so that it does not end up in shared links.
 if (location.search !== '') history.replaceState(null, '', `/${location.hash}`);
 effect(() => {
   const { context, user } = target.value;
   const parts = [shownName.value, context && `${context} as ${user}`, 'leasehold'];
   document.title = parts.filter(Boolean).join(' · ');
 });
-// The first answer is on its way while the page is drawn.
+// Connect before rendering, so that the first response loads in parallel.
 listen();
 render(<App />, document.body);

@@ -1,6 +1,6 @@
 import type { Message } from '../shared/messages.ts';
 
-/** Of the Web Lock and of the channel. Both are scoped to the origin. */
+/** The name of the Web Lock and of the BroadcastChannel. Both are scoped to the origin. */
 const NAME = 'news';
 
 /** `joined`: a window needs the whole state. `failed`: the stream has broken. */
@@ -12,7 +12,7 @@ interface Listener {
 }
 
 /**
- * Receives the messages of the program until the signal aborts. A browser opens only six connections to one host, so all
+ * Receives the server's messages until the signal aborts. A browser opens only six connections to one host, so all
  * windows share one stream: the window that holds a Web Lock reads it, and broadcasts each message.
  */
 export function subscribe(listener: Listener, signal: AbortSignal): void {
@@ -26,7 +26,7 @@ export function subscribe(listener: Listener, signal: AbortSignal): void {
     }
     const message = JSON.parse(broadcast.data) as Message;
     isSynced ||= message.news?.isAll === true;
-    // Changes mean nothing without the state that they refer to.
+    // Ignore incremental updates until the full state has arrived.
     if (isSynced || !message.news) listener.received(message);
   };
   const publish = (broadcast: Exclude<Broadcast, 'joined'>): void => {

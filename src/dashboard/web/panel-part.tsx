@@ -31,7 +31,7 @@ function Cards({ group: { title, text, cards } }: { group: Group }) {
       {text !== '' && <small>{text}</small>}
       <ul class="cards">
         {cards.map((card, place) => (
-          // A card that replaces another one takes its place.
+          // Keyed by position, so that a replacement card reuses the same element.
           <OneCard key={place} card={card} />
         ))}
       </ul>
@@ -55,7 +55,7 @@ function OneCard({ card: { name, tone, state, figure, text, buttons } }: { card:
               type="button"
               aria-label={`${label} ${name}`}
               disabled={isDisabled || !isLive}
-              // If it fails, the header tells that the program does not answer.
+              // Ignore errors: the header already reports that the server is unreachable.
               onClick={() => void request(['panel'], act).catch(() => undefined)}
             >
               {label}

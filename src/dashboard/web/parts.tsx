@@ -5,15 +5,15 @@ import { printable } from '../../cli-runtime/output/text.ts';
 import { around, now } from './store.ts';
 import { clockText, spanText } from './times.ts';
 
-/** A state has a colour, and always a word. */
+/** Shows a state as a colour and a text, never as a colour alone. */
 export function State({ tone, children }: { tone: Tone; children: string }) {
   return <span class={`state ${tone}`}>{printable(children)}</span>;
 }
 
-/** How long ago, counting on. */
+/** Shows the time elapsed since a timestamp, and keeps it up to date. */
 export function Age({ since }: { since: number | null }) {
   if (since === null) return null;
-  // There may be many, and few are asked for their time of day.
+  // Format the tooltip lazily: there may be many ages, and few are hovered.
   const tell = ({ currentTarget }: { currentTarget: HTMLElement }): void => {
     currentTarget.title = clockText(since, now.value);
   };
@@ -21,9 +21,9 @@ export function Age({ since }: { since: number | null }) {
 }
 
 /**
- * A moment as a time of day, and how long ago or until then.
+ * Shows a timestamp as a time of day and as a relative time.
  *
- * @param isComing - whether it may be in the future. Otherwise the clock that wrote it is ahead
+ * @param mayBeFuture - if false, a future timestamp is attributed to clock skew and shown as "just now"
  */
 export function Moment({ at, isComing = false }: { at: number | null; isComing?: boolean }) {
   if (at === null) return <>unknown</>;
@@ -75,7 +75,7 @@ export function Section({ title, children }: { title: string; children: Componen
   );
 }
 
-/** Names and values. Those without a value are left out. */
+/** A list of names and values. Entries without a value are omitted. */
 export function Facts({
   facts,
 }: {

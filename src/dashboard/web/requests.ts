@@ -1,6 +1,6 @@
 import type { SubjectId } from '../shared/messages.ts';
 
-/** Asks the program that serves this page, and nobody else. A request with a body may change something. */
+/** Sends a request to the dashboard's own server. A request with a body is a POST and may change something. */
 export async function request<Answer>(path: readonly string[], body?: unknown): Promise<Answer> {
   const response = await fetch(
     `/${path.map(encodeURIComponent).join('/')}`,

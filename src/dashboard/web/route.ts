@@ -1,15 +1,15 @@
 import { keyOf, kindNamed, type SubjectId } from '../shared/messages.ts';
 
-/** The part of the address after `#`, which a person can send to others. */
+/** Returns the URL fragment of a subject's page, which users can share. */
 export function hashOf(subject: SubjectId): string {
   return `#/${keyOf(subject)}`;
 }
 
-/** Undefined if the page is to show all subjects. */
+/** Parses a URL fragment. Undefined for the start page. */
 export function routeOf(hash: string): SubjectId | undefined {
   const [, word, namespace, ...names] = hash.split('/');
   const kind = kindNamed(word);
-  // A lock of a lock server has two names.
+  // A lock on a lock server takes two path segments: server and lock.
   const lease = names.slice(0, kind === 'served' ? 2 : 1).join('/');
   if (!kind || !namespace || !lease) return undefined;
   return { kind, namespace, lease };

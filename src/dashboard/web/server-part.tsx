@@ -59,7 +59,7 @@ export function ServerPart({
   );
 }
 
-/** The first locks. The servers are asked for them as long as this is shown. */
+/** Lists a lock server's first locks, and polls for them while the list is shown. */
 function Locks({ view: { namespace, lease, name, parts } }: { view: LockServerView }) {
   const server = { kind: 'server', namespace, lease } as const;
   const inside = useAnswer(hashOf(server), () => requestAbout<Inside>('inside', server), EVERY_MS);

@@ -1,9 +1,9 @@
 import { keyOf, type Kind, type News, type Row } from '../shared/messages.ts';
 
-/** By their keys, in the order of the list: by name, so that a change of a state moves nothing. */
+/** Rows by key, sorted by name so that a state change does not move a row. */
 export type Rows = ReadonlyMap<string, Row>;
 
-/** The rows after a message. The same object if none has changed. */
+/** Applies an update to the rows. Returns the same object if nothing has changed. */
 export function changed(rows: Rows, { isAll, rows: written, gone }: News): Rows {
   if (!isAll && written.length === 0 && gone.length === 0) return rows;
   const next = withRows(isAll ? new Map() : rows, written);
@@ -11,7 +11,7 @@ export function changed(rows: Rows, { isAll, rows: written, gone }: News): Rows 
   return next;
 }
 
-/** Sorts only if some of the rows are new. */
+/** Adds or replaces rows. Sorts only if some of them are new. */
 export function withRows(rows: Rows, written: readonly Row[]): Map<string, Row> {
   const next = new Map(rows);
   for (const row of written) next.set(keyOf(row), row);
@@ -27,21 +27,18 @@ function compared(a: string, b: string): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }
 
-/**
- * The rows while the pointer is over them: each stays in its place with its latest state. New ones wait until the pointer
- * has left.
- */
+/** Refreshes the rows without moving them, for use while the pointer is over the list. New rows are not added. */
 export function steady(shown: readonly Row[], rows: Rows): Row[] {
   const gone = { state: 'gone', tone: 'quiet', who: '', since: null, waiting: 0 } as const;
   return shown.map((row) => rows.get(keyOf(row)) ?? { ...row, ...gone });
 }
 
-/** Lines while the pointer is over them: each stays in its place, and new ones come last. */
+/** Refreshes the lines without moving them, for use while the pointer is over them. New lines are appended. */
 export function inPlace<Line extends { readonly id: string }>(
   shown: readonly Line[],
   latest: readonly Line[],
 ): Line[] {
-  // A map keeps the place of a key that it has.
+  // A Map keeps the position of an existing key.
   return [...new Map([...shown, ...latest].map((line) => [line.id, line])).values()];
 }
 
@@ -51,23 +48,23 @@ export function countsOf(rows: Iterable<Row>): Readonly<Partial<Record<Kind, num
   return counts;
 }
 
-/** Most waits are shorter, and nobody has to know of them. */
+/** Shorter waits are normal and are not reported. */
 const SHORT_MS = 5_000;
 
-/** Locks for which somebody has waited for more than a moment: the longest wait first. */
+/** Returns the locks that have a slow waiter, longest wait first. */
 export function slowest(rows: Rows, now: number): Row[] {
   return [...rows.values()]
     .filter(({ waitsSince = now }) => now - waitsSince > SHORT_MS)
     .sort((a, b) => (a.waitsSince ?? now) - (b.waitsSince ?? now));
 }
 
-/** Rows drawn beyond each edge, so that a fast scroll shows no gap. */
+/** Extra rows rendered beyond each edge of the window, so that fast scrolling shows no gap. */
 const BEYOND = 12;
 
 /**
- * Which rows can be seen.
+ * Returns the range of rows to render.
  *
- * @param above - pixels of the list above the window; negative if the list begins below its upper edge
+ * @param above - pixels of the list above the window; negative if the list begins below the window's top edge
  */
 export function visible(
   count: number,
@@ -85,8 +82,8 @@ export function visible(
 const LEAST_IN_LINE = 3;
 
 /**
- * Finds rows by any part of a name: of the lock, its Lease, a process, Pod, session or attempt. A whole log line finds what
- * it names.
+ * Returns a filter that matches any substring of a lock, Lease, process, Pod, session or attempt name. A pasted log
+ * line matches the locks that it mentions.
  */
 export function matcherOf(query: string): (row: Row) => boolean {
   const wanted = query.trim().toLowerCase();
@@ -101,7 +98,7 @@ export function matcherOf(query: string): (row: Row) => boolean {
   };
 }
 
-/** The words of a line that can be names. Sentences end with a full stop or a colon, which no name does. */
+/** Splits a line into words that could be names. Strips trailing punctuation, which is never part of a name. */
 export function wordsIn(line: string): string[] {
   return line.split(/[^\p{L}\p{N}._/:@-]+/u).map((word) => word.replace(/[.:/]+$/, ''));
 }

@@ -15,29 +15,29 @@ import { subscribe } from './news-stream.ts';
 import { changed, type Rows } from './shown-rows.ts';
 import { routeOf } from './route.ts';
 
-/** The program sends something every second. */
+/** The connection counts as lost after this long without a message. The server sends one every second. */
 const SILENCE_MS = 6_000;
 
 export const rows = signal<Rows>(new Map());
 export const troubles = signal<readonly Trouble[]>([]);
-/** Undefined unless the program has one. */
+/** Undefined unless the server supplies a panel. */
 export const panel = signal<Panel | undefined>(undefined);
 export const setting = signal<Setting | undefined>(undefined);
 export const route = signal(routeOf(location.hash));
 export const query = signal('');
-/** Of the subject that is shown, as soon as they were read. */
+/** The details of the displayed subject, once they have loaded. */
 export const around = signal<Surroundings | undefined>(undefined);
-/** Increases when the page of the subject that is shown has changed. */
+/** Incremented whenever the displayed subject changes on the server. */
 export const revision = signal(0);
-/** The clock of the API server, every second: milliseconds since the epoch. */
+/** The API server's time in milliseconds since the epoch, updated every second. */
 export const clock = signal(Date.now());
-/** The name of the subject that is shown, for the title of the window. */
+/** The name of the displayed subject, for the window title. */
 export const shownName = signal<string | undefined>(undefined);
 
 export const link = signal<Link>({ works: true, since: null, why: '' });
-/** Whether the Leases have arrived. Until then, nothing can be said about them. */
+/** Whether the first list of Leases has arrived. */
 export const isRead = signal(false);
-/** What needs attention, by the key of each subject that it is about. */
+/** The unresolved problems, by the key of each affected subject. */
 export const troubleOf = computed(() => {
   const open = troubles.value.filter(({ tone }) => tone !== 'good');
   return new Map(open.flatMap((one) => (one.locks ?? [one]).map((about) => [keyOf(about), one])));
@@ -48,7 +48,7 @@ const isOpen = signal(false);
 /** The clock of the API server minus ours. */
 let offset = 0;
 
-/** `waiting`: nothing has arrived yet. `lost`: the program does not answer. `blind`: the API server does not answer it. */
+/** `waiting`: no message yet. `lost`: the dashboard's server is unreachable. `blind`: the API server is unreachable. */
 export const connection = computed(
   (): { state: 'waiting' | 'live' | 'blind' | 'lost'; since: number; why: string } => {
     const { works, since, why } = link.value;
@@ -65,10 +65,12 @@ export const connection = computed(
 
 export const isLive = computed(() => connection.value.state === 'live');
 
-/** The time that ages refer to. It stops while the page is out of date, or living processes would seem to stop renewing. */
+/**
+ * The time that ages refer to. It stops while the page is out of date, or live processes would seem to stop renewing.
+ */
 export const now = computed(() => (isLive.value ? clock.value : connection.value.since));
 
-/** Which cluster the page shows and changes, and as whom. Empty until that is known. */
+/** The context and user that the page acts as. Empty until the configuration has arrived. */
 export const target = computed((): { readonly context: string; readonly user: string } => {
   if (!setting.value) return { context: '', user: '' };
   const { invocation, server, user } = setting.value;
@@ -109,7 +111,10 @@ function hear(news: News): void {
   if (isTouched) revision.value += 1;
 }
 
-/** Listens as long as the page can be seen: the browser may freeze a hidden page, which then could not serve the others. */
+/**
+ * Subscribes only while the page is visible: a browser may freeze a hidden page, which then could not relay the shared
+ * stream.
+ */
 export function listen(): void {
   let subscription: AbortController | undefined;
   const update = (): void => {

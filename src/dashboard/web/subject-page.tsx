@@ -30,9 +30,9 @@ export function SubjectPage({ shown }: { shown: SubjectId }) {
   const [read, setPage] = useState<Page>();
   const readPage = (): Promise<Page> => requestAbout<Page>('pages', shown);
   const told = troubles.value.find((one) => keyOf(one) === keyOf(shown));
-  // Its sentence also changes when a process ends, which the Lease of the lock does not tell.
+  // Also reload when the problem's description changes: a holder can exit without any change to the lock's Lease.
   useOne(readPage, setPage, `${String(revision.value)} ${told?.sentence ?? ''}`);
-  // Lock servers tell of no changes.
+  // Lock servers do not push changes, so poll them.
   const served = useAnswer(shown.kind === 'served' ? keyOf(shown) : '', readPage, ASK_SERVER_MS);
   const page = served ?? read;
   const holders = page?.spans.filter(({ until }) => until === null).map(({ who }) => who) ?? [];
@@ -46,7 +46,7 @@ export function SubjectPage({ shown }: { shown: SubjectId }) {
   const isRead = page !== undefined;
   const next = useNextHolders(page);
   useEffect(() => {
-    // So that a screen reader begins here.
+    // Focus the heading so that a screen reader starts there.
     heading.current?.focus({ preventScroll: true });
     shownName.value = printable(name);
     return () => {
@@ -99,7 +99,7 @@ export function SubjectPage({ shown }: { shown: SubjectId }) {
   );
 }
 
-/** Asks whenever `about` changes. An answer that comes after the next question does not count. */
+/** Sends a request whenever `about` changes, and ignores responses to superseded requests. */
 function useOne<Answer>(
   question: () => Promise<Answer>,
   take: (answer: Answer) => void,
@@ -109,7 +109,7 @@ function useOne<Answer>(
     let isCurrent = true;
     question().then(
       (answer) => isCurrent && take(answer),
-      // The header tells that the program does not answer.
+      // Ignore errors: the header already reports that the server is unreachable.
       () => undefined,
     );
     return () => {
@@ -118,7 +118,7 @@ function useOne<Answer>(
   }, [about]);
 }
 
-/** What is wrong, or who has taken over since the page was opened. */
+/** Shows the current problem, or the new holder if it has changed since the page was opened. */
 function Situation({
   trouble,
   next,
@@ -145,7 +145,7 @@ function Situation({
   );
 }
 
-/** Those who hold the lock, if nobody who held it when the page was opened still does. */
+/** Returns the current holders if all those from when the page was opened have been replaced. */
 function useNextHolders(page: Page | undefined): readonly HolderView[] {
   const first = useRef<readonly string[]>(undefined);
   if (!page) return [];
@@ -157,14 +157,14 @@ function useNextHolders(page: Page | undefined): readonly HolderView[] {
     : holders;
 }
 
-/** The page of a lock hears sooner than the list of troubles that its holder has changed. */
+/** Whether the problem is outdated: a lock's page learns of a new holder before the problem list does. */
 function isOver({ kind, tone, action }: Trouble, { view, actions }: Page): boolean {
   if (kind !== 'lock' || tone === 'good') return false;
   const isGone = action?.repair === 'delete-pod' && actions.length > 0;
   return !view || (isGone && !actions.some(({ target }) => target === action.target));
 }
 
-/** Nobody needs these as long as all is well. */
+/** Disruptive repairs, which are hidden in the "More" menu unless there is a problem. */
 const HARSH: readonly Repair[] = ['delete-pod', 'take', 'revoke'];
 
 function Actions({ page, trouble }: { page: Page; trouble: Trouble | undefined }) {
@@ -198,7 +198,7 @@ function Actions({ page, trouble }: { page: Page; trouble: Trouble | undefined }
   );
 }
 
-/** Processes in a circle: each waits for a lock that the next one holds, and the last one for that of the first. */
+/** Shows the cycle of a deadlock: each process waits for a lock that the next one holds. */
 function Deadlock({ deadlock: { members } }: { deadlock: DeadlockView }) {
   const last = members.length - 1;
   return (
@@ -223,7 +223,7 @@ function Deadlock({ deadlock: { members } }: { deadlock: DeadlockView }) {
   );
 }
 
-/** What the operator and others have written about it: also from before this page was opened. */
+/** Shows the subject's Kubernetes Events, which also cover the time before the dashboard started. */
 function Events({ events }: { events: readonly EventView[] | null }) {
   if (events?.length === 0) return null;
   return (

@@ -6,7 +6,7 @@ import { clockText, placed, spanText } from './times.ts';
 
 const MOST_LINES = 50;
 
-/** Who had it when: a strip to see at a glance, and the same in words. */
+/** Shows the history of holders as a bar chart and as a list. */
 export function Timeline({ spans }: { spans: readonly Span[] }) {
   if (spans.length === 0) {
     return (

@@ -1,12 +1,12 @@
 import type { Span } from '../shared/messages.ts';
 import { durationText } from '../../cli-runtime/output/text.ts';
 
-/** Times in the zone of the viewer. Made when first needed, as that takes longer than to draw the page. */
+/** Formatters for the viewer's time zone. Created lazily, because creating them is slower than rendering the page. */
 const formats: { time?: Intl.DateTimeFormat; day?: Intl.DateTimeFormat } = {};
 
 const DAY_MS = 86_400_000;
 
-/** Milliseconds since the epoch, as people say it: with the day if that is not today. */
+/** Formats a timestamp as a local time of day, with the date unless it is today. */
 export function clockText(moment: number, now: number): string {
   formats.time ??= new Intl.DateTimeFormat(undefined, { timeStyle: 'medium' });
   const time = formats.time.format(moment);
@@ -21,14 +21,14 @@ export function clockText(moment: number, now: number): string {
   return `${formats.day.format(moment)}, ${time}`;
 }
 
-/** Replaces the times of the API server in a text by those of the viewer. */
+/** Replaces the UTC timestamps in a text with local times. */
 export function withClockTimes(text: string, now: number): string {
   return text.replaceAll(/\d{4}-\d\d-\d\d[T ][\d:]{8}(?:\.\d+)?Z/g, (time) =>
     clockText(Date.parse(time.replace(' ', 'T')), now),
   );
 }
 
-/** With commas. `toLocaleString` takes longer than all else on the page. */
+/** Adds thousands separators. `toLocaleString` would be slower than everything else on the page. */
 export function numberText(number: number): string {
   return String(number).replaceAll(/\B(?=(\d{3})+$)/g, ',');
 }
@@ -44,12 +44,12 @@ interface Bar {
   readonly span: Span;
 }
 
-/** A span of a moment can still be seen. */
+/** The minimum width of a bar, so that very short spans stay visible. */
 const LEAST_PERCENT = 0.4;
-/** Older ones would make the latest too small to see. */
+/** More bars would make the newest ones too small to see. */
 const MOST_BARS = 40;
 
-/** Places the latest spans on a line that ends now. */
+/** Lays out the newest spans on a time axis that ends now. */
 export function placed(
   spans: readonly Span[],
   now: number,

@@ -14,7 +14,7 @@ import { ServerPart } from './server-part.tsx';
 import { now } from './store.ts';
 import { clockText } from './times.ts';
 
-/** What the Lease itself says. */
+/** Shows the content of the subject's Lease. */
 export function ViewOf({ page }: { page: Page }) {
   const { view, shards, subject, ticks, terraform, pods } = page;
   if (subject.kind === 'shards') return <Shards shards={shards} />;
