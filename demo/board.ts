@@ -16,16 +16,16 @@ interface Sources {
   readonly history: History;
   readonly account: ProtectedResource;
   readonly elapsed: number;
-  /** Infinity if it runs until Ctrl-C. */
+  /** The demo's duration. Infinity if it runs until Ctrl-C. */
   readonly total: number;
   readonly ttlSeconds: number;
-  /** The address of the page, with its secret. */
+  /** The dashboard's URL, including its secret. */
   readonly page: string;
   /** Oldest first. */
   readonly events: readonly TimedEvent[];
 }
 
-/** All that the views show, at one moment. Times are milliseconds. */
+/** A snapshot of everything that the views show. Times are in milliseconds. */
 export type Board = ReturnType<typeof boardOf>;
 export type WorkerRow = Board['workers'][number];
 
@@ -48,7 +48,7 @@ export function boardOf(sources: Sources) {
     lock: {
       holder,
       state: holderState(workers, holder),
-      /** Both undefined until the account has heard of the holder. */
+      /** `heldMs` and `fence` are undefined until the holder's first operation reaches the account. */
       heldMs: isItsTurn ? performance.now() - turn.from : undefined,
       fence: isItsTurn ? turn.fence : undefined,
       queue,
@@ -62,7 +62,7 @@ export function boardOf(sources: Sources) {
     },
     account: {
       deposits: account.value,
-      /** The last one that it has accepted. */
+      /** The highest fencing token that the account has accepted. */
       token: account.highestFence,
       medianHandoverMs: handoversMs.length > 0 ? median(handoversMs) : undefined,
       staleRefused,

@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { FromCaretaker, ToCaretaker } from './messages.ts';
 
-/** The demo's end of its caretaker: a directory, and the promise that it and the workers go. */
+/** A handle to the caretaker process, which owns the demo's temporary directory and cleans up if the demo is killed. */
 export class Care implements AsyncDisposable {
-  /** For the demo's files. */
+  /** The temporary directory for the demo's files. */
   readonly directory: string;
   readonly #child: ChildProcess;
 
@@ -16,14 +16,14 @@ export class Care implements AsyncDisposable {
     this.directory = directory;
   }
 
-  /** @param terminal - whether the caretaker is to give the terminal back, should the demo be killed */
+  /** @param terminal - whether the caretaker should restore the terminal if the demo is killed */
   static async start(terminal: boolean): Promise<Care> {
     const child = fork(join(import.meta.dirname, 'caretaker.ts'), {
       detached: true,
       execArgv: [],
       stdio: ['ignore', terminal ? 'inherit' : 'ignore', 'ignore', 'ipc'],
     });
-    // A message to a caretaker that was killed is lost; then the demo is on its own.
+    // Ignore send errors: if the caretaker was killed, the demo continues without it.
     child.on('error', () => undefined);
     const told = new Promise<FromCaretaker | undefined>((resolve) => {
       child.once('message', (message: FromCaretaker) => resolve(message));
@@ -44,7 +44,7 @@ export class Care implements AsyncDisposable {
     this.#tell({ type: 'ended', pid });
   }
 
-  /** Removes the directory, and whatever still runs. */
+  /** Removes the directory, and kills any workers that are still running. */
   async [Symbol.asyncDispose](): Promise<void> {
     if (this.#child.exitCode === null && this.#child.signalCode === null) {
       const gone = once(this.#child, 'exit');

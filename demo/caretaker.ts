@@ -6,14 +6,13 @@ import type { FromCaretaker, ToCaretaker } from './messages.ts';
 import { RESTORE } from './screen-codes.ts';
 
 /**
- * The process that cleans up when the demo itself cannot, as it was killed: it ends the workers (a
- * frozen one would never learn that the demo is gone), removes the directory for the demo's files, which
- * it has made, and gives the terminal back. It notices by the channel to the demo, which the operating
- * system closes. It is in a session of its own, so that what is sent to the demo's process group
- * or terminal does not concern it.
+ * The process that cleans up if the demo is killed. It kills the workers (a frozen one would never notice that the demo
+ * is gone), removes the temporary directory that it created, and restores the terminal. It detects the demo's exit when
+ * the operating system closes the IPC channel. It runs in its own session, so signals to the demo's process group or
+ * terminal do not reach it.
  *
- * If both are killed at once, the workers end by themselves, for the same reason; but the directory stays,
- * and a worker that is frozen at that moment stays until somebody continues it.
+ * If both are killed at once, the workers exit when their own IPC channels close. The directory then remains, and so
+ * does a frozen worker, until it receives SIGCONT.
  */
 
 const workers = new Set<number>();
@@ -27,7 +26,7 @@ process.on('message', ({ type, pid }: ToCaretaker) => {
 process.on('disconnect', () => {
   for (const pid of workers) signal(pid, 'SIGKILL');
   rmSync(directory, { recursive: true, force: true });
-  // In an orderly end nothing is left to end, and the screen is the demo's own to restore.
+  // After a normal shutdown no workers are left, and the demo restores the screen itself.
   if (process.stdout.isTTY && workers.size > 0) process.stdout.write(RESTORE);
   process.exit();
 });

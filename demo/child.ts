@@ -2,13 +2,13 @@ import { flushCompileCache } from 'node:module';
 import { joinParent, settingsOfChild } from '../harness/process/child.ts';
 import type { WorkerSettings } from './messages.ts';
 
-/** What the demo has told this process, a child of it, and when it asks it to end. */
+/** Initializes a child process of the demo. Returns its settings, and a signal that aborts when it should exit. */
 export function beginAsChild(): { settings: WorkerSettings; finishing: AbortSignal } {
-  // Ctrl-C is for the demo, which then tells its children; a terminal sends it to all of them.
+  // The terminal sends Ctrl-C to all processes. Ignore it: the demo handles it and then stops its children.
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
     process.on(signal, () => undefined);
   }
-  // Those that are started later load faster.
+  // Write the compile cache now, so that later children start faster.
   flushCompileCache();
   return { settings: settingsOfChild() as WorkerSettings, finishing: joinParent() };
 }

@@ -10,9 +10,9 @@ import { ApiServer } from '../src/testing/index.ts';
 const NAMESPACE = 'default';
 const PODS = `/api/v1/namespaces/${NAMESPACE}/pods`;
 
-/** The embedded API server with a Pod for each worker: the demo's side of it. */
+/** The demo's embedded API server, with a Pod for each worker. */
 export class Cluster implements AsyncDisposable {
-  /** The admin's, to look at everything with. */
+  /** The path of the admin kubeconfig. */
   readonly kubeconfig: string;
   readonly url: string;
   readonly #server: ApiServer;
@@ -51,19 +51,19 @@ export class Cluster implements AsyncDisposable {
     return file;
   }
 
-  /** What the kubelet reports when the process has ended. */
+  /** Sets the Pod's phase to Failed, as the kubelet does when the process has exited. */
   failPod(name: string): void {
     this.#setPhase(name, 'Failed');
   }
 
-  /** The garbage collector then removes the session that the Pod owns. */
+  /** Deletes the Pod. The garbage collector then removes the session that the Pod owns. */
   deletePod(name: string): void {
     this.#request('DELETE', `${PODS}/${name}?gracePeriodSeconds=0`, {});
   }
 
   /**
-   * @param listener - told when somebody deletes a Pod, as the kubelet would be; `gone` when it was by
-   * force, so that the Pod's token is worth nothing any more
+   * @param listener - called when a Pod is deleted, like a kubelet. `gone` means a forced deletion, after which the
+   *   Pod's token is invalid
    */
   onPodDeletion(listener: (name: string, gone: boolean) => void): void {
     this.#server.handler.store.subscribe(({ type, storage, object }) => {
@@ -73,10 +73,10 @@ export class Cluster implements AsyncDisposable {
     });
   }
 
-  /** Who holds the lock and who waits for it, in order, as the Lease says: names of Pods. */
+  /** Reads from the Lease the Pod names of the lock's holder and of its waiters, in queue order. */
   lock(name: string): { readonly holder: string | undefined; readonly queue: readonly string[] } {
     const lease = this.#lease(name);
-    // Whoever looks on may have made something else of the Lease.
+    // The user may have edited the Lease so that it cannot be parsed.
     const record = lease && unlessThrown(() => parseRecord(lease));
     const [holder] = record?.holders ?? [];
     return {
@@ -85,7 +85,7 @@ export class Cluster implements AsyncDisposable {
     };
   }
 
-  /** As the Lease says: `since` is wall time in milliseconds. Undefined when nobody leads. */
+  /** Reads the leader from the Lease, or undefined if there is none. `since` is wall time in milliseconds. */
   leader(
     election: string,
   ): { readonly leader: string; since: number; transitions: number } | undefined {
@@ -112,7 +112,7 @@ export class Cluster implements AsyncDisposable {
     this.#request('PATCH', `${PODS}/${name}/status`, { status: { phase } }, type);
   }
 
-  /** A Pod that is not there any more was deleted by somebody who looks on. */
+  /** Ignores 404, because the user may have deleted the Pod. */
   #request(method: string, url: string, body: object, type = 'application/json'): void {
     const { adminToken, handler } = this.#server;
     const headers = { authorization: `Bearer ${adminToken}`, 'content-type': type };
@@ -123,7 +123,7 @@ export class Cluster implements AsyncDisposable {
   }
 }
 
-/** A session's name is its process's and 8 hex digits. */
+/** A session name is the process name followed by 8 hex digits. */
 function podOfSession(session: string): string {
   return session.replace(/-[0-9a-f]{8}$/, '');
 }

@@ -18,32 +18,32 @@ import { Workers, type WorkersObserver } from './workers.ts';
 
 const WORKERS = 5;
 const SERVERS = 2;
-/** The default of 15 s would take up the minute with waiting. */
+/** With the default of 15 s, most of the one-minute demo would be spent waiting. */
 export const TTL_SECONDS = 3;
-/** After a crash of a server, others can lock its orders after 3.5 times as long; 5 s by default. */
+/** After a server crashes, its orders can be locked again after 3.5 times this TTL. The default is 5 s. */
 const SERVER_TTL_SECONDS = 2;
-/** What an act takes at most, about: none begins later than this before the end. */
+/** Roughly the longest duration of a fault. No fault starts within this time of the demo's end. */
 const LAST_ACT_MS = 8_000;
 const EVENTS_KEPT = 50;
 
 export interface Options {
   readonly seconds: number;
-  /** Whether it runs until the signal aborts as soon as somebody opens its page. */
+  /** Whether opening the page lifts the time limit, so that the demo runs until the signal aborts. */
   readonly isPatient: boolean;
   readonly seed: number;
 }
 
 interface DemoOptions extends Options {
   readonly signal: AbortSignal;
-  /** Whether the caretaker gives back a terminal, should the demo be killed. */
+  /** Whether the caretaker should restore the terminal if the demo is killed. */
   readonly terminal: boolean;
-  /** Has the files of the page, if not that of the last build. */
+  /** The directory with the page's assets. Defaults to the build output. */
   readonly folder?: string;
 }
 
 type Show = (happened: TimedEvent, board: () => Board) => void;
 
-/** Runs the demo until its time is over or the signal aborts; when it returns, nothing of it is left. */
+/** Runs the demo until its time is up or the signal aborts. Leaves no processes or files behind. */
 export async function runDemo(options: DemoOptions, show: Show): Promise<Figures> {
   const { signal } = options;
   await using care = await Care.start(options.terminal);
@@ -115,7 +115,7 @@ class Demo implements Stage, WorkersObserver {
       if (!storyEnd.aborted) throw error;
     });
     await Promise.race([Promise.all([firstAbort(end), story]), failed.promise]);
-    // What happens while the workers finish is not part of it.
+    // Stop recording: events during the workers' shutdown do not count.
     this.#ended = true;
     this.player.end();
     return this.#history.figures();
@@ -133,7 +133,7 @@ class Demo implements Stage, WorkersObserver {
     return over.signal;
   }
 
-  /** From the first button on, the player strikes in place of the story. */
+  /** Passes a step to the fault scheduler, or to the manual controls once the user has pressed a button. */
   #offer(moment: Moment): void {
     if (this.player.begun.aborted) this.player.at(moment);
     else this.#story.at(moment);
@@ -165,7 +165,7 @@ class Demo implements Stage, WorkersObserver {
     const seen = { at, worker, resource, kind, fence, valid, accepted, contended };
     const meaning = this.#history.record(seen);
     if (resource !== 'account' && resource !== 'leader') {
-      // Too many to tell each.
+      // Operations on orders are too frequent to report individually.
       if (meaning.began) this.#orders.began(resource);
       return;
     }
@@ -239,7 +239,9 @@ class Demo implements Stage, WorkersObserver {
     return resource;
   }
 
-  /** Notes what a worker had when it was stopped, as the Leases say. */
+  /**
+   * Records whether a worker held the lock or was the leader, according to the Leases, when it was killed or frozen.
+   */
   #interrupt(worker: string, how: Interruption['how'], at: number): ResourceName[] {
     const roles: ResourceName[] = [];
     if (this.#cluster.lock('account').holder === worker) roles.push('account');

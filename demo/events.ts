@@ -1,12 +1,12 @@
 import { timeText } from '../harness/util/markdown.ts';
 
-/** Something that happened in the demo, for people. */
+/** An event that the demo shows to the user. */
 export type DemoEvent =
   | {
       readonly type: 'server';
       readonly url: string;
       readonly kubeconfig: string;
-      /** The address of the page, with its secret. */
+      /** The dashboard's URL, including its secret. */
       readonly page: string;
     }
   | {
@@ -36,7 +36,7 @@ export type DemoEvent =
   | {
       readonly type: 'frozen';
       readonly worker: string;
-      /** With which it is about to write. */
+      /** The fencing token with which the worker was about to write. */
       readonly fence: bigint;
     }
   | { readonly type: 'thawed'; readonly worker: string; readonly ms: number }
@@ -55,25 +55,25 @@ export type DemoEvent =
       readonly highest: bigint;
     };
 
-/** With the time since the demo's start, in milliseconds. */
+/** An event with its time in milliseconds since the demo started. */
 export interface TimedEvent {
   readonly at: number;
   readonly event: DemoEvent;
 }
 
-/** `0:07`. */
+/** Formats a duration like `0:07`. */
 export function clockText(ms: number): string {
   const seconds = Math.floor(ms / 1_000);
   return `${String(Math.floor(seconds / 60))}:${String(seconds % 60).padStart(2, '0')}`;
 }
 
-/** `0:07.3`. */
+/** Formats a duration like `0:07.3`. */
 export function momentText(ms: number): string {
   const tenths = Math.floor((ms % 1_000) / 100);
   return `${clockText(ms)}.${String(tenths)}`;
 }
 
-/** To the millisecond, or above a second to a tenth of one. */
+/** Formats a duration in milliseconds or, above one second, in tenths of a second. */
 export function durationText(ms: number): string {
   return ms < 10 ? `${ms.toFixed(1)} ms` : timeText(ms);
 }
@@ -99,11 +99,11 @@ export function eventText(event: DemoEvent): string {
     case 'orders-recovered':
       return `RECOVERED in ${durationText(event.ms)}: all orders can be locked; ${counted(event.lost, 'lock was', 'locks were')} lost`;
     case 'ended':
-      return `${event.worker} ends in order, as its Pod was deleted`;
+      return `${event.worker} exits gracefully, as its Pod was deleted`;
     case 'frozen':
       return `${event.worker} is frozen (SIGSTOP) while it holds the lock, about to write`;
     case 'thawed':
-      return `${event.worker} goes on (SIGCONT) after ${durationText(event.ms)}, and writes`;
+      return `${event.worker} resumes (SIGCONT) after ${durationText(event.ms)}, and writes`;
     case 'recovered':
       return `RECOVERED in ${durationText(event.ms)}: the ${event.what} of ${event.from} goes to ${event.worker}`;
     case 'refused':
@@ -126,7 +126,7 @@ function rolesText({ held, led }: { held: boolean; led: boolean }): string {
   return led ? ' while it leads' : '';
 }
 
-/** How to look at the demo from another terminal. */
+/** Returns commands that inspect the demo from another terminal. */
 export function commands(kubeconfig: string): readonly string[] {
   return [
     `kubectl --kubeconfig ${kubeconfig} get leases -w`,

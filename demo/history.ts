@@ -5,11 +5,11 @@ export interface Seen extends Pick<Operation, 'resource' | 'kind' | 'fence' | 'v
   readonly at: number;
   readonly worker: string;
   readonly accepted: boolean;
-  /** Whether somebody was waiting for the lock. */
+  /** Whether another worker was waiting for the lock. */
   readonly contended: boolean;
 }
 
-/** One holder's time at a resource: all operations with one fencing token. */
+/** One holder's use of a resource: all operations with the same fencing token. */
 export interface Turn {
   readonly worker: string;
   readonly fence: bigint;
@@ -17,25 +17,25 @@ export interface Turn {
 }
 
 interface OpenTurn extends Turn {
-  /** When its last write was accepted while others waited, if that was its last operation. */
+  /** The time of the turn's latest operation, if that was an accepted write while other workers were waiting. */
   handedOverAt: number | undefined;
 }
 
-/** A holder that was stopped in the middle of its turn. */
+/** A holder that was killed or frozen during its turn. */
 export interface Interruption {
   readonly how: 'killed' | 'frozen';
   readonly worker: string;
   readonly resource: ResourceName;
   readonly at: number;
-  /** From then until the resource heard of the next holder; undefined while it has not. */
+  /** The time until the next holder's first operation. Undefined until there is one. */
   recoveredMs: number | undefined;
 }
 
-/** What one more operation means. */
+/** The effects of recording one operation. */
 export interface Meaning {
-  /** The turn that it began. */
+  /** The turn that the operation started, if any. */
   readonly began: Turn | undefined;
-  /** From the last write of the holder before to this, if that one released the lock in order. */
+  /** The time since the previous holder's last write, if that holder released the lock normally. */
   readonly handover: { readonly from: string; readonly ms: number } | undefined;
   readonly recovered: readonly Interruption[];
 }
@@ -44,14 +44,14 @@ export interface Figures {
   readonly handoversMs: readonly number[];
   readonly interruptions: readonly Interruption[];
   readonly staleRefused: number;
-  /** Turns that went on, as their holders were told by the lock, when a later holder had begun. */
+  /** The number of turns whose holder still considered its lock valid after a later holder had started. */
   readonly overlaps: number;
   readonly operations: number;
 }
 
 /**
- * What the protected resources saw, in order, and nothing else: the demo believes its locks no more than the
- * resources do.
+ * The operations that the protected resources received, in order. Results are computed only from these, so they do not
+ * depend on trusting the locks.
  */
 export class History {
   readonly #handoversMs: number[] = [];
@@ -70,7 +70,7 @@ export class History {
     if (turn && this.#isOverlap(turn, seen)) {
       this.#overlapping.add(`${resource} ${worker} ${String(fence)}`);
     }
-    // Its last operation, for now.
+    // Assume that this is the turn's last operation, until another one arrives.
     const handedOverAt = kind === 'write' && accepted && contended && valid ? at : undefined;
     if (turn && (fence < turn.fence || (fence === turn.fence && worker === turn.worker))) {
       if (accepted) turn.handedOverAt = handedOverAt;
@@ -89,12 +89,12 @@ export class History {
     return { began, handover: { from: turn.worker, ms }, recovered };
   }
 
-  /** A worker that had begun a turn at this resource was stopped. */
+  /** Records that a worker was killed or frozen during its turn at this resource. */
   interrupt(stopped: Omit<Interruption, 'recoveredMs'>): void {
     this.#interruptions.push({ ...stopped, recoveredMs: undefined });
   }
 
-  /** Whether nobody has yet got what this worker had. */
+  /** Whether a lock or leadership of this interrupted worker has not been taken over yet. */
   isOpen(worker: string): boolean {
     return this.#interruptions.some(
       (one) => one.worker === worker && one.recoveredMs === undefined,
@@ -119,7 +119,7 @@ export class History {
     };
   }
 
-  /** An earlier holder that was still told it holds; or two holders with one token. */
+  /** An overlap is an earlier holder whose lock still claims to be valid, or two holders with the same token. */
   #isOverlap(turn: Turn, { fence, valid, worker }: Seen): boolean {
     if (fence === turn.fence) return worker !== turn.worker;
     return valid && fence < turn.fence;

@@ -11,13 +11,13 @@ import {
   type TimedEvent,
 } from './events.ts';
 
-/** Of the terminal, in characters. */
+/** The terminal's size, in characters. */
 interface Size {
   readonly columns: number;
   readonly rows: number;
 }
 
-/** A text, and its colour unless it has none of its own. */
+/** A text with an optional colour. */
 type Segment = readonly [text: string, colour?: Colour];
 type Row = readonly Segment[];
 
@@ -31,7 +31,7 @@ const COLOURS: Partial<Record<DemoEvent['type'], Colour>> = {
   'orders-recovered': 'green',
 };
 
-/** The whole screen as rows that fit into it: a function of the board and nothing else. */
+/** Renders the board as lines that fit on the screen. A pure function. */
 export function liveFrame(board: Board, size: Size, paint: Paint): string[] {
   const head = [title(board, size.columns), [], lockRow(board), queueRow(board), leaderRow(board)];
   const workers = [[], ...board.workers.map((worker) => workerRow(worker, board))];
@@ -75,7 +75,7 @@ function leaderRow({ leader }: Board): Row {
   ];
 }
 
-/** What a worker that does nothing any more keeps from the others. */
+/** The row for a lock or leadership that a killed or frozen worker still holds. */
 function strickenRow(what: string, worker: string, how: string): Row {
   return [label(what), [worker, 'red'], [` ${how} until its ttl is over`]];
 }
@@ -105,15 +105,15 @@ function stateOf({ name, state }: WorkerRow, { lock }: Board): [string, Colour?]
   const holds = lock.holder === name;
   switch (state) {
     case 'starting':
-      return ['starts', 'dim'];
+      return ['starting', 'dim'];
     case 'dead':
       return [holds ? 'KILLED while it held the lock' : 'KILLED', 'red'];
     case 'frozen':
-      return [holds ? 'FROZEN while it holds the lock' : 'FROZEN; others go on', 'red'];
+      return [holds ? 'FROZEN while it holds the lock' : 'FROZEN; others continue', 'red'];
     case 'running': {
       if (holds) return ['HOLDS THE LOCK', 'green'];
       const place = lock.queue.indexOf(name) + 1;
-      return place === 0 ? ['rests', 'dim'] : [`waits, number ${String(place)}`];
+      return place === 0 ? ['idle', 'dim'] : [`waiting, number ${String(place)}`];
     }
   }
 }
@@ -147,7 +147,9 @@ function ordersRow({ orders: { turns, servers } }: Board): Row {
   return [label('orders'), [`locked ${counted(turns, 'time', 'times')} through `], ...names];
 }
 
-/** The latest that fit; holders come and go too fast to be read, and stand above. */
+/**
+ * Shows the latest events that fit. Holder changes are omitted: they are too fast to read, and the header shows them.
+ */
 function eventRows(events: readonly TimedEvent[], most: number): Row[] {
   const telling = events.filter(({ event }) => isTelling(event));
   const shown: Row[] = telling.slice(-most).map(({ at, event }) => {
@@ -155,7 +157,7 @@ function eventRows(events: readonly TimedEvent[], most: number): Row[] {
     const text = eventText(event);
     return [[`${momentText(at)}  `, 'dim'], colour ? [text, colour] : [text]];
   });
-  if (shown.length === 0) shown.push([['Soon one of them is killed.', 'dim']]);
+  if (shown.length === 0) shown.push([['A worker will be killed soon.', 'dim']]);
   const empty: Row[] = Array.from({ length: Math.max(0, most - shown.length) }, () => []);
   return most === 0 ? [] : [...shown, ...empty];
 }
@@ -168,7 +170,7 @@ function isTelling(event: DemoEvent): boolean {
 function footRows({ kubeconfig, page, ttlSeconds }: Board, columns: number): Row[] {
   const lines = commands(kubeconfig).flatMap((command) => wrapped(command, columns));
   const ttl = `ttl ${String(ttlSeconds)} s (usually 15 s). Ctrl-C ends.`;
-  // Browsers remove the ends of lines when it is copied.
+  // The URL can be split across lines, because browsers strip line breaks from a pasted URL.
   const address = `Play: ${page}`.match(new RegExp(`.{1,${String(columns)}}`, 'g')) ?? [];
   return [
     ...address.map((line): Row => [[line]]),
@@ -177,12 +179,12 @@ function footRows({ kubeconfig, page, ttlSeconds }: Board, columns: number): Row
   ];
 }
 
-/** In pieces of at most the screen's width that a shell puts together again, when they are copied. */
+/** Wraps a command to the screen's width with backslash continuations, so that it can be pasted into a shell. */
 function wrapped(command: string, columns: number): string[] {
   const pieces: string[] = [];
   let rest = command;
   while (rest.length > columns && columns > 2) {
-    // Before a space the backslash would mean the space.
+    // Do not break before a space, which the backslash would appear to escape.
     const end = rest[columns - 1] === ' ' ? columns - 2 : columns - 1;
     pieces.push(`${rest.slice(0, end)}\\`);
     rest = rest.slice(end);

@@ -2,7 +2,7 @@ import { connect } from '../src/index.ts';
 import { tlsNetwork } from '../src/lock-server/server/tls-network.ts';
 import { beginAsChild } from './child.ts';
 
-/** One of two lock servers, as `leasehold server orders` runs them, on this machine only. */
+/** One of the demo's two lock servers. Works like `leasehold server orders`, but listens on loopback only. */
 
 const { settings, finishing } = beginAsChild();
 const { kubeconfig, ttlSeconds } = settings;

@@ -1,16 +1,16 @@
 import type { Child } from '../harness/process/child.ts';
 
-/** What the demo's processes tell each other, over the channel that Node opens to a child. */
+/** IPC messages between the demo and its child processes. */
 
-/** Its lock is in the memory of lock servers. */
+/** An order, which is protected by a lock on the lock servers. */
 export type Order = `order-${number}`;
 
-/** Each is protected by what is named like it: the lock `account`, the election `leader`, and locks of orders. */
+/** Each resource is protected by the lock or election of the same name. */
 export type ResourceName = 'account' | 'leader' | Order;
 
 /**
- * What a holder asks of a protected resource. `open` begins its turn, and `read` and `write` are the
- * two halves of a change that others must not come in between of.
+ * A holder's request to a protected resource. `open` starts its turn. `read` and `write` form a read-modify-write,
+ * which no other holder may interleave with.
  */
 export interface Operation {
   readonly type: 'operation';
@@ -19,7 +19,7 @@ export interface Operation {
   readonly kind: 'open' | 'read' | 'write';
   /** The fencing token of the lock or term under which it is sent. */
   readonly fence: bigint;
-  /** What the library said about the lock when this was sent: for the history, the resource ignores it. */
+  /** Whether the lock was valid when this was sent. Only the history uses it; the resource ignores it. */
   readonly valid: boolean;
   readonly value: number;
 }
@@ -27,14 +27,14 @@ export interface Operation {
 export interface Answer {
   readonly type: 'answer';
   readonly id: number;
-  /** False when a higher fencing token was there before. */
+  /** False if the resource has already seen a higher fencing token. */
   readonly accepted: boolean;
   readonly value: number;
 }
 
 /**
- * A process has loaded its program; a worker has released the lock and pauses before it queues again; or it has lost the
- * lock of an order.
+ * `ready`: the process has loaded. `rest`: the worker has released the lock and pauses before it queues again.
+ * `order-lost`: the worker has lost the lock of an order.
  */
 interface Progress {
   readonly type: 'ready' | 'rest' | 'order-lost';
@@ -50,13 +50,13 @@ export interface WorkerSettings {
   readonly ttlSeconds: number;
 }
 
-/** To the caretaker: which processes to end should the demo be killed. */
+/** Tells the caretaker which processes to kill if the demo is killed. */
 export interface ToCaretaker {
   readonly type: 'started' | 'ended';
   readonly pid: number;
 }
 
-/** From the caretaker: where the demo's files go. */
+/** The caretaker's report of the temporary directory that it created. */
 export interface FromCaretaker {
   readonly directory: string;
 }

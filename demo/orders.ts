@@ -1,7 +1,7 @@
 import { performance } from 'node:perf_hooks';
 import type { Order } from './messages.ts';
 
-/** Each is in another part of the locks, so that both servers have some. */
+/** Each name hashes to a different partition, so that both servers own some of the locks. */
 export const ORDERS: readonly Order[] = [
   'order-1',
   'order-2',
@@ -10,16 +10,16 @@ export const ORDERS: readonly Order[] = [
   'order-5',
   'order-6',
 ];
-/** The first turn after a crash may have been granted before it. */
+/** Recovery takes two turns per order, because the first may have been granted before the crash. */
 const TURNS_ANEW = 2;
 
 export interface Recovery {
   readonly ms: number;
-  /** How many workers have lost the lock of an order meanwhile. */
+  /** How many order locks were lost during the recovery. */
   readonly lost: number;
 }
 
-/** What the demo has heard of orders, whose locks are in the memory of lock servers. */
+/** Counts the turns and lost locks of the orders, whose locks are on the lock servers. */
 export class Orders {
   #turns = 0;
   #lost = 0;
@@ -38,7 +38,7 @@ export class Orders {
     this.#lost += 1;
   }
 
-  /** Resolves when each order was locked again after this moment. */
+  /** Resolves when every order has been locked again since this call. */
   lockedAnew(): Promise<Recovery> {
     const from = performance.now();
     const lostBefore = this.#lost;

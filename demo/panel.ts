@@ -10,20 +10,20 @@ import { counted, durationText, type DemoEvent } from './events.ts';
 
 export type Strike = 'kill' | 'freeze';
 
-/** What the page has to know besides the board. */
+/** The state of the manual controls, which the page needs in addition to the board. */
 export interface Played {
-  /** Workers that are struck at their next turn. */
+  /** Workers to kill or freeze at their next turn. */
   readonly chosen: ReadonlyMap<string, Strike>;
   /** Fencing tokens with which workers were about to write when they were frozen. */
   readonly frozenWith: ReadonlyMap<string, bigint>;
   readonly happened: readonly Happening[];
-  /** The event of the first line. */
+  /** The newest event in the list. */
   readonly latest: DemoEvent | undefined;
-  /** Whether a person strikes the workers, and the demo no more by itself. */
+  /** Whether the user has taken over, so that the demo no longer injects faults itself. */
   readonly isStoryOver: boolean;
 }
 
-/** What the page of the demo shows: a function of the board and of what was played. */
+/** Builds the demo's dashboard panel. A pure function. */
 export function panelOf(board: Board, played: Played): Panel {
   return {
     title: 'Kill or freeze a worker',
@@ -42,7 +42,7 @@ export function panelOf(board: Board, played: Played): Panel {
   };
 }
 
-/** What happens now, or what to do next. */
+/** Explains what is happening now, or suggests what to do next. */
 function hintOf({ lock, workers, ttlSeconds }: Board, played: Played): string {
   const { holder, state } = lock;
   const { chosen, latest, isStoryOver } = played;
@@ -54,7 +54,7 @@ function hintOf({ lock, workers, ttlSeconds }: Board, played: Played): string {
   if (frozen !== undefined) {
     return frozen === holder
       ? `${frozen} is frozen, just before it writes. ${expires}`
-      : `${frozen} has lost the lock and does not know it. Let it go on: it still writes, with its old token.`;
+      : `${frozen} has lost the lock and does not know it. Resume it: it still writes, with its old token.`;
   }
   const [next] = chosen;
   if (next) {
@@ -66,7 +66,7 @@ function hintOf({ lock, workers, ttlSeconds }: Board, played: Played): string {
     return `The account has refused the late write of ${latest.worker}. It would have undone what others wrote meanwhile.`;
   }
   return isStoryOver
-    ? 'Freeze a worker, wait until another one has the lock, and let the frozen one go on.'
+    ? 'Freeze a worker, wait until another one has the lock, and resume the frozen one.'
     : 'The demo kills and freezes workers by itself, until you press a button.';
 }
 
@@ -75,7 +75,7 @@ function workerCard(worker: WorkerRow, board: Board, played: Played): Card {
   const isFrozen = state === 'frozen';
   const isDisabled = state === 'starting' || state === 'dead' || played.chosen.has(name);
   const freeze: PanelButton = isFrozen
-    ? { label: 'Go on', act: `thaw ${name}`, isDisabled }
+    ? { label: 'Resume', act: `thaw ${name}`, isDisabled }
     : { label: 'Freeze', act: `freeze ${name}`, isDisabled };
   const kill: PanelButton = { label: 'Kill', act: `kill ${name}`, isDisabled };
   return { name, figure: '', ...stateOf(worker, board, played), buttons: [freeze, kill] };
@@ -92,7 +92,7 @@ function stateOf(
   const coming = strike && `${strike === 'kill' ? 'killed' : 'frozen'} at its next write`;
   switch (state) {
     case 'starting':
-      return { tone: 'quiet', state: 'starts', text: 'a new process' };
+      return { tone: 'quiet', state: 'starting', text: 'a new process' };
     case 'dead':
       return { tone: 'bad', state: 'killed', text: isHolder ? 'has the lock' : 'is replaced' };
     case 'frozen': {
@@ -103,9 +103,9 @@ function stateOf(
       if (isHolder) {
         return { tone: 'good', state: 'has the lock', text: coming ?? tokenText(lock.fence) };
       }
-      if (place === 0) return { tone: 'quiet', state: 'rests', text: coming ?? 'between turns' };
+      if (place === 0) return { tone: 'quiet', state: 'idle', text: coming ?? 'between turns' };
       const where = place === 1 ? 'next in the queue' : `number ${String(place)} in the queue`;
-      return { tone: 'quiet', state: 'waits', text: coming ?? where };
+      return { tone: 'quiet', state: 'waiting', text: coming ?? where };
     }
   }
 }
@@ -137,13 +137,13 @@ function serverGroup({ orders: { turns, servers } }: Board): Group {
       figure: '',
       text: '',
       tone: state === 'dead' ? 'bad' : 'quiet',
-      state: state === 'dead' ? 'killed' : state === 'starting' ? 'starts' : 'serves',
+      state: state === 'dead' ? 'killed' : state === 'starting' ? 'starting' : 'serving',
       buttons: [{ label: 'Kill', act: `kill ${name}`, isDisabled: state !== 'running' }],
     })),
   };
 }
 
-/** An event as a line of the page. Undefined for those that are too many, or tell of the leader. */
+/** Formats an event as a line on the page. Undefined for frequent events and for events about the leader. */
 export function lineOf(event: DemoEvent): Omit<Happening, 'at'> | undefined {
   switch (event.type) {
     case 'refused': {
@@ -163,7 +163,7 @@ export function lineOf(event: DemoEvent): Omit<Happening, 'at'> | undefined {
       return { tone: 'warn', text: `${worker} frozen, about to write with ${tokenText(fence)}.` };
     }
     case 'thawed':
-      return { tone: 'quiet', text: `${event.worker} goes on, after ${durationText(event.ms)}.` };
+      return { tone: 'quiet', text: `${event.worker} resumes, after ${durationText(event.ms)}.` };
     case 'died': {
       const when = event.held ? ' while it had the lock' : '';
       return { tone: 'bad', text: `${event.worker} killed${when}.` };

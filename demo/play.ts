@@ -10,7 +10,7 @@ import { isSound, summaryLines } from './summary.ts';
 const REDRAW_EVERY_MS = 100;
 const { stdout } = process;
 
-/** Shows the demo in a terminal or as lines, and what it came to. Resolves with the exit code. */
+/** Runs the demo with a live view or plain lines, and prints the summary. Resolves with the exit code. */
 export async function play(options: Options, signal: AbortSignal): Promise<number> {
   const figures = await shown(options, signal);
   const lines = ['', ...summaryLines(figures), '', `  seed ${String(options.seed)}`, ''];
@@ -35,13 +35,13 @@ function plainLines({ at, event }: TimedEvent): string[] {
   return [
     line,
     `        kill and freeze workers yourself: ${event.page}`,
-    `        ttl ${String(TTL_SECONDS)} s (15 s by default): about what a crash costs`,
+    `        ttl ${String(TTL_SECONDS)} s (15 s by default): roughly the time to recover from a crash`,
     '        the same state from another terminal, in this directory:',
     ...commands(event.kubeconfig).map((command) => `          ${command}`),
   ];
 }
 
-/** Draws the board on a screen of its own, ten times a second and after each event, until closed. */
+/** Draws the board on the alternate screen, ten times a second and after each event, until disposed. */
 class LiveView implements Disposable {
   readonly #draw = (): void => this.#redraw();
   readonly #timer = setInterval(this.#draw, REDRAW_EVERY_MS);
@@ -51,7 +51,7 @@ class LiveView implements Disposable {
   constructor() {
     stdout.write(TAKE);
     stdout.on('resize', this.#draw);
-    // Gives the terminal back for as long as the demo is stopped by Ctrl-Z.
+    // Restore the terminal while the demo is suspended by Ctrl-Z.
     process.on('SIGTSTP', () => {
       stdout.write(RESTORE);
       process.kill(process.pid, 'SIGSTOP');

@@ -11,7 +11,7 @@ const LONGER_TURN_MS = 1_000;
 
 type PlayerStage = Omit<Stage, 'leader' | 'isRecovered'>;
 
-/** A person with the page of the demo, who strikes workers in place of the story. */
+/** Lets the user kill and freeze workers from the page, replacing the automatic faults. */
 export class Player implements PanelSource {
   readonly #stage: PlayerStage;
   readonly #opened = new AbortController();
@@ -36,7 +36,9 @@ export class Player implements PanelSource {
     return this.#begun.signal;
   }
 
-  /** By how much later the account answers. Turns last longer while somebody looks, but not while a strike is due. */
+  /**
+   * How long to delay the account's response. Turns are slowed down while a page is open, unless a fault is pending.
+   */
   delayOf({ resource, kind }: Operation): number {
     const isBeginning = resource === 'account' && kind === 'open';
     const isWatched = this.#pages > 0 && this.#chosen.size === 0 && !this.#last;
@@ -70,13 +72,13 @@ export class Player implements PanelSource {
     this.#begun.abort();
     if (isServer) void this.#stage.killServer(name);
     else if (how === 'thaw') this.#stage.thaw(name);
-    // It has no next turn.
+    // Kill a frozen worker immediately, because it will not get another turn.
     else if (how === 'kill' && worker?.state === 'frozen') this.#stage.kill(name);
     else if (worker?.state === 'running') this.#chosen.set(name, how === 'kill' ? how : 'freeze');
     return {};
   }
 
-  /** Strikes those that were chosen, each when it has the lock and is about to write. */
+  /** Kills or freezes a selected worker when it holds the lock and is about to write. */
   at(moment: Moment): void {
     const strike = this.#chosen.get(moment.worker);
     if (!strike || !isBetweenReadAndWrite(moment)) return;
@@ -93,7 +95,7 @@ export class Player implements PanelSource {
     this.#happened = [{ at: Date.now(), ...line }, ...this.#happened].slice(0, MOST_LINES);
   }
 
-  /** To be called before the workers end in order. */
+  /** Freezes the panel. Call it before the workers shut down. */
   end(): void {
     this.#last = { ...this.#panel(), hint: 'The demo has ended. “npm run demo” starts it again.' };
   }

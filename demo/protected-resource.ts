@@ -1,9 +1,9 @@
 import type { Answer, Operation } from './messages.ts';
 
 /**
- * What the lock is there for: a number that only one process at a time may change. It trusts no lock. It
- * remembers the highest fencing token that it has seen and refuses lower ones, which is all that a
- * receiver has to do. Reading counts: whoever reads in order to write shuts out earlier holders from then on.
+ * The resource that the lock protects: a number that only one process at a time may change. It does not trust the lock.
+ * It remembers the highest fencing token that it has seen and rejects lower ones, which is all that a receiver has to
+ * do. Reads count too: once a holder has read the value, earlier holders can no longer write.
  */
 export class ProtectedResource {
   #highestFence = 0n;

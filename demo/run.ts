@@ -6,32 +6,32 @@ const USAGE = 64;
 
 const HELP = `Usage: npm run demo -- [--seconds <n>] [--seed <n>]
 
-Five processes take turns on a lock and elect a leader, on a Kubernetes API server that
-runs in the demo itself: no cluster is needed, and nothing is left behind. They also lock
-orders through two lock servers. Now and then one of them is killed or frozen. In a
-terminal it is a live view, and otherwise a line for each event.
+Five processes take turns on a lock and elect a leader, on an embedded
+Kubernetes API server: no cluster is needed, and nothing is left behind. They
+also lock orders through two lock servers. From time to time, one of them is
+killed or frozen. A terminal shows a live view; a pipe gets one line per event.
 
-  --seconds <n>  how long, from 1 to 3600. Without it the demo takes 60 seconds, or runs
-                 until Ctrl-C if you open its page
-  --seed <n>     which workers are struck, and how; a random one unless told. The seed
-                 does not repeat the timing of real processes
-  --help         print this
+  --seconds <n>  duration, from 1 to 3600. By default the demo runs for 60
+                 seconds, or until Ctrl-C if you open its page
+  --seed <n>     selects the faults and their targets; random by default. It
+                 does not reproduce the timing of real processes
+  --help         print this help
 
-In the browser, at the address that it prints, you kill and freeze workers yourself. From
-another terminal you may look on, or delete their Pods with kubectl. To delete or edit
-Leases by hand is to steal: holders may overlap then.
+Open the printed URL in a browser to kill and freeze workers yourself. From
+another terminal, you can watch the Leases or delete Pods with kubectl. Deleting
+or editing Leases by hand is unsafe: holders may then overlap.
 
-The ttl is 3 s instead of leasehold's default of 15 s, so that a minute shows much: it is
-about what a crash costs.
+The TTL is 3 s instead of the default of 15 s, to show more in a minute.
+Recovery from a crash takes about one TTL.
 
-Exit code: 0 when it ended in time or by INT, TERM or HUP; 1 when holders have overlapped
+Exit code: 0 when the time is up or on INT, TERM or HUP; 1 if holders overlapped
 or the demo itself failed; 64 on wrong usage.
 `;
 
 class UsageError extends Error {}
 
 /**
- * @returns undefined when help is asked for
+ * @returns undefined for `--help`
  * @throws UsageError
  */
 function parseOptions(words: readonly string[]): Options | undefined {
@@ -81,15 +81,15 @@ async function main(): Promise<number> {
     process.stdout.write(HELP);
     return 0;
   }
-  // From the first moment on; what takes time to load comes after.
+  // Install the signal handlers before the slow imports.
   const signal = untilAskedToEnd();
   const { play } = await import('./play.ts');
   return play(options, signal);
 }
 
 /**
- * Aborts when a signal asks to end, or when nobody reads any more. A second signal does nothing: `npm`
- * passes on the Ctrl-C that the terminal has sent to all, and ending takes a moment only.
+ * Aborts on a termination signal, or when stdout is closed. A second signal is ignored: `npm` forwards the Ctrl-C that
+ * the terminal has already sent, and shutdown takes only a moment.
  */
 function untilAskedToEnd(): AbortSignal {
   const ending = new AbortController();

@@ -1,7 +1,7 @@
-/** ECMA-48 control sequences, and the private ones of xterm that all terminals know. */
+/** ECMA-48 control sequences, and the xterm extensions that all terminals support. */
 const CSI = '\u001b[';
 
-/** The other screen, without cursor and without wrapping. */
+/** Switches to the alternate screen, hides the cursor and disables line wrapping. */
 export const TAKE = `${CSI}?1049h${CSI}?25l${CSI}?7l`;
 export const RESTORE = `${CSI}?7h${CSI}?25h${CSI}?1049l`;
 export const HOME = `${CSI}H`;

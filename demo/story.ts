@@ -4,29 +4,29 @@ import type { SeededRandom } from '../harness/util/seeded-random.ts';
 import type { Board } from './board.ts';
 import type { Seen } from './history.ts';
 
-/** Something that a worker does, at which the story may strike. */
+/** A step of a worker, at which a fault can be injected. */
 export type Moment =
   | { readonly worker: string; readonly kind: 'rest' }
   | Pick<Seen, 'worker' | 'resource' | 'kind' | 'accepted'>;
 
 export interface Stage {
-  /** By SIGKILL. */
+  /** Sends SIGKILL. */
   kill(worker: string): void;
-  /** By SIGSTOP. */
+  /** Sends SIGSTOP. */
   freeze(worker: string): void;
-  /** By SIGCONT. */
+  /** Sends SIGCONT. */
   thaw(worker: string): void;
   leader(): string | undefined;
-  /** This lock server or else any, by SIGKILL. Resolves when all orders can be locked again. */
+  /** Sends SIGKILL to the named lock server, or to any. Resolves when all orders can be locked again. */
   killServer(name?: string): Promise<void>;
-  /** Whether this worker was stopped, and others have what it had, if it had anything. */
+  /** Whether this worker was killed or frozen, and others have taken over everything that it held. */
   isRecovered(worker: string): boolean;
   board(): Board;
 }
 
 type Act = 'kill-holder' | 'freeze-holder' | 'kill-leader' | 'kill-server';
 
-/** Each once, in the order in which they are best understood; then as the seed says. */
+/** Each fault runs once, in the order that is easiest to follow. Later faults are chosen by the seed. */
 const FIRST: readonly Act[] = ['kill-holder', 'freeze-holder', 'kill-leader', 'kill-server'];
 const LATER: readonly (readonly [Act, number])[] = [
   ['kill-holder', 2],
@@ -34,31 +34,33 @@ const LATER: readonly (readonly [Act, number])[] = [
   ['kill-leader', 1],
   ['kill-server', 1],
 ];
-/** So many writes of others a frozen holder misses. */
+/** How many writes by other workers happen before a frozen holder is resumed. */
 const MISSED_WRITES = 3;
-/** It would wait for ever for one that somebody else has killed. */
+/** Limits the wait for the rejected write, which never comes if the user has killed the frozen worker. */
 const REFUSED_WITHIN_MS = 5_000;
 
-/** Decides when a worker is killed or frozen. It strikes at moments, not at times, so that it never misses. */
+/**
+ * Decides when to kill or freeze a worker. Faults are triggered by a worker's steps, not by timers, so they never miss.
+ */
 export class Story {
   readonly #stage: Stage;
   readonly #random: SeededRandom;
   readonly #gapMs: number;
   #strike: ((moment: Moment) => void) | undefined;
 
-  /** @param gapMs - the quiet between two acts, on average */
+  /** @param gapMs - the average pause between two faults */
   constructor(stage: Stage, random: SeededRandom, gapMs: number) {
     this.#stage = stage;
     this.#random = random;
     this.#gapMs = gapMs;
   }
 
-  /** To be called before the worker is answered: whoever is frozen now does not get further. */
+  /** Call this before responding to the worker, so that a worker frozen now cannot make further progress. */
   at(moment: Moment): void {
     this.#strike?.(moment);
   }
 
-  /** @param mayBegin - asked before each act, as the last one should not be cut off */
+  /** @param mayBegin - checked before each fault, so that the demo's end does not cut off the last one */
   async tell(signal: AbortSignal, mayBegin: () => boolean): Promise<void> {
     const acts = [...FIRST];
     while (!signal.aborted) {
@@ -75,7 +77,7 @@ export class Story {
       return;
     }
     if (act === 'kill-leader') {
-      // Not while it holds the lock or waits for it: one thing at a time.
+      // Kill the leader only while it neither holds nor waits for the lock, to show one failure at a time.
       const leader = await this.#next(signal, (moment) => {
         if (moment.kind !== 'rest' || moment.worker !== stage.leader()) return false;
         stage.kill(moment.worker);
@@ -106,7 +108,7 @@ export class Story {
     await Promise.race([refused, pause(REFUSED_WITHIN_MS, undefined, { signal })]);
   }
 
-  /** Resolves with the worker at whose moment `strike` said that it was the one. */
+  /** Waits for the next step that matches the predicate, and resolves with its worker. */
   #next(signal: AbortSignal, strike: (moment: Moment) => boolean): Promise<string> {
     const struck = new Promise<string>((resolve) => {
       this.#strike = (moment) => {
@@ -119,7 +121,7 @@ export class Story {
   }
 }
 
-/** Where a holder is most vulnerable: it has read what it is about to write. */
+/** The worst time for a fault: the holder has read the value and is about to write it. */
 export function isBetweenReadAndWrite(moment: Moment): boolean {
   return isAccepted(moment, 'read');
 }

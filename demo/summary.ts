@@ -2,7 +2,7 @@ import { median } from '../harness/util/statistics.ts';
 import { counted, durationText } from './events.ts';
 import type { Figures, Interruption } from './history.ts';
 
-/** Whether the demo has shown what it claims: nothing ever overlapped. */
+/** Whether the run was correct: no two holders ever overlapped. */
 export function isSound({ overlaps }: Figures): boolean {
   return overlaps === 0;
 }

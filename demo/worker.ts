@@ -6,13 +6,13 @@ import type { Answer, Operation, Order, ToWorker } from './messages.ts';
 import { ORDERS } from './orders.ts';
 
 /**
- * One worker: takes turns on the lock `account`, stands for the election `leader`, and ships orders that it locks through
- * lock servers, until it is told to finish, or dies. Who it is stands in its token, as in any Pod.
+ * A worker process. It takes turns on the lock `account`, is a candidate in the election `leader`, and ships orders
+ * that it locks through lock servers, until it is stopped or killed. Its identity comes from its token, as in any Pod.
  */
 
 const REPORT_EVERY_MS = 1_000;
 
-/** A later holder was there: this one has lost the lock without knowing it. */
+/** The resource has seen a later holder: this worker has lost the lock without noticing. */
 class StaleFenceError extends Error {}
 
 class Resource {
@@ -43,8 +43,8 @@ class Resource {
   }
 
   /**
-   * Adds one, in two steps. The process may be paused between them for any time: no check of the lock
-   * that could stand here would help, as the pause may come after the check. The fence does.
+   * Increments the value in two steps. The process may be paused between them for any length of time. Checking the lock
+   * here would not help, because the pause may come after the check. Only the fencing token protects the write.
    */
   async increment(claim: Held | Leadership, resource: Operation['resource']): Promise<void> {
     const value = await this.ask(claim, { resource, kind: 'read' });
@@ -67,7 +67,7 @@ const election = leasehold.election('leader', {
   retryPeriod: ttl / 6,
 });
 
-/** Has the next turn when one has ended, until the demo ends. */
+/** Runs one turn after another, until the demo ends. */
 async function repeat(turn: () => Promise<void>): Promise<void> {
   while (!finishing.aborted) await turn().catch(ignoreLoss);
 }
@@ -92,7 +92,7 @@ async function lead(term: Leadership): Promise<void> {
   }
 }
 
-/** Others wait for each order, so all of them get their turns. */
+/** Locks and ships one order. All workers compete for every order. */
 async function ship(order: Order): Promise<void> {
   const work = async (held: Held): Promise<void> => {
     await resource.ask(held, { resource: order, kind: 'open' });
@@ -107,7 +107,7 @@ async function ship(order: Order): Promise<void> {
   }
 }
 
-/** The ends of a turn that are no failure: the lock was lost, or the demo ends. */
+/** Ignores the expected ways for a turn to end: the lock was lost, or the demo is shutting down. */
 function ignoreLoss(error: unknown): void {
   if (error instanceof StaleFenceError) return;
   if (error instanceof Error && error.name === 'AbortError') return;

@@ -7,9 +7,9 @@ import type { Care } from './care.ts';
 import type { Cluster } from './cluster.ts';
 import type { FromWorker, WorkerProcess } from './messages.ts';
 
-/** How long a cluster takes to replace a Pod, about. */
+/** Roughly how long a cluster takes to replace a Pod. */
 const REPLACED_AFTER_MS = 1_000;
-/** Until the Pod of a dead worker is collected: when nobody needs its session any more. */
+/** How long a dead worker's Pod is kept. By then its session is no longer needed. */
 const POD_COLLECTED_AFTER_MS = 15_000;
 const FINISH_WITHIN_MS = 1_500;
 
@@ -23,11 +23,11 @@ interface WorkersSettings {
   readonly count: number;
   readonly ttlSeconds: number;
   readonly seed: number;
-  /** Their names begin with it, and their program is named like it. */
+  /** The prefix of the process names, and the name of the script that they run. */
   readonly kind: 'worker' | 'lock-server';
 }
 
-/** A fixed number of workers, each with a Pod; whoever dies is replaced by another one. */
+/** A fixed number of workers, each with a Pod. A worker that exits is replaced. */
 export class Workers implements AsyncDisposable {
   readonly #cluster: Cluster;
   readonly #care: Care;
@@ -52,24 +52,24 @@ export class Workers implements AsyncDisposable {
     this.#places = Array.from({ length: settings.count }, () => undefined);
   }
 
-  /** In the order of their places; that of a dead one goes to the worker that replaces it. */
+  /** The workers in slot order. A replacement takes the slot of the dead worker. */
   get all(): readonly WorkerProcess[] {
     return this.#places.filter((worker) => worker !== undefined);
   }
 
-  /** What a kubelet does when a Pod is deleted. */
+  /** Stops the worker of a deleted Pod, as a kubelet would. */
   #endPod(name: string, gone: boolean): void {
     const worker = this.find(name);
     if (gone) worker?.kill();
     else worker?.tell({ type: 'finish' });
   }
 
-  /** @param failed - called when the workers cannot go on */
+  /** @param failed - called on a fatal error */
   start(failed: (error: unknown) => void): void {
     const loaded = Promise.withResolvers<undefined>();
     const onLoaded = (): void => loaded.resolve(undefined);
     const keep = async (place: number): Promise<void> => {
-      // The first one alone is there the sooner, and leaves its compiled code for the others.
+      // Start the first worker alone: it is ready sooner, and fills the compile cache for the others.
       if (place > 0) await loaded.promise;
       await this.#keep(place, onLoaded).finally(onLoaded);
     };
@@ -80,7 +80,7 @@ export class Workers implements AsyncDisposable {
     return this.all.find((worker) => worker.name === name);
   }
 
-  /** Lets them end in order, and ends those that do not. */
+  /** Stops the workers gracefully, and kills those that do not exit in time. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#stopping.abort();
     for (const worker of this.all) {
@@ -109,7 +109,7 @@ export class Workers implements AsyncDisposable {
         join(import.meta.dirname, `${kind}.ts`),
         settings,
         (message) => this.#observer.received(worker, message),
-        // For their compiled programs, shared by all workers.
+        // All workers share one compile cache.
         { environment: { NODE_COMPILE_CACHE: join(this.#care.directory, 'code') } },
       );
       this.#care.started(worker.pid);

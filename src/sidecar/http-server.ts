@@ -120,7 +120,7 @@ export class HttpServer {
       refuseBrowsers(headers);
       const url = this.#gate.admit(request);
       if (this.#answering > MOST_REQUESTS) {
-        throw new LeaseholdError('SERVER_LIMIT', 'too many requests wait for their answers');
+        throw new LeaseholdError('SERVER_LIMIT', 'too many requests are in flight');
       }
       return await this.#handle(readRequest(method, url, await textIn(request)), known);
     } catch (error) {
@@ -139,11 +139,11 @@ function refuseBrowsers({
   if (!/^(localhost|127\.0\.0\.1|\[::1\])(:\d+)?$/i.test(host)) {
     throw new Refusal(
       403,
-      `the sidecar serves only this machine: ask localhost or 127.0.0.1, not ${host}`,
+      `the sidecar serves only this machine: use localhost or 127.0.0.1, not ${host}`,
     );
   }
   if (origin === undefined && site === 'none') return;
-  throw new Refusal(403, 'web pages have no access to the sidecar: ask it from a program');
+  throw new Refusal(403, 'web pages have no access to the sidecar: call it from a program');
 }
 
 async function textIn(request: IncomingMessage): Promise<string> {
@@ -158,7 +158,7 @@ async function textIn(request: IncomingMessage): Promise<string> {
 function refuseUnreadable({ code }: NodeJS.ErrnoException, socket: Socket): void {
   if (!socket.writable) return;
   const isTooLong = code === 'HPE_HEADER_OVERFLOW';
-  const message = isTooLong ? 'path and headers are too long' : 'this is no HTTP request';
+  const message = isTooLong ? 'path and headers are too long' : 'this is not an HTTP request';
   const status = isTooLong ? '431 Request Header Fields Too Large' : '400 Bad Request';
   const body = `${JSON.stringify({ code: 'INVALID_ARGUMENT', message })}\n`;
   const head = `content-type: application/json\r\ncontent-length: ${String(body.length)}\r\nconnection: close`;

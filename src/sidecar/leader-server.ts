@@ -89,11 +89,11 @@ export class LeaderServer {
   /** The term that is about to be resigned. */
   #draining: Leadership | undefined;
 
-  constructor(times: ElectionTimes, { clock = systemClock(), tell = say } = {}) {
+  constructor(times: ElectionTimes, { clock = systemClock(), log = say } = {}) {
     this.#answerCounts = times.leaseDuration - times.renewDeadline;
     this.#clockMargin = clockMargin(times);
     this.#clock = clock;
-    this.#tell = tell;
+    this.#tell = log;
   }
 
   /**

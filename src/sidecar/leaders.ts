@@ -40,7 +40,7 @@ class Candidacy {
 
   constructor(election: Election, clock: Clock, log: (message: string) => void) {
     this.#clock = clock;
-    this.#server = new LeaderServer(ELECTION_TIMES, { clock, tell: log });
+    this.#server = new LeaderServer(ELECTION_TIMES, { clock, log });
     const { signal } = this.#leaving;
     void this.#server.follow(election, signal);
     this.ended = election

@@ -94,7 +94,7 @@ export class Sidecar {
       case 'description':
         return { status: 200, json: openapi, text: JSON.stringify(openapi) };
       default:
-        throw new Error(`nothing carries out ${operation}`);
+        throw new Error(`no handler for operation ${operation}`);
     }
   }
 

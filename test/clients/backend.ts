@@ -3,14 +3,14 @@ import type { Cluster } from './cluster.ts';
 import { Driver, type Api } from '../../harness/clients/driver.ts';
 import { FaultProxy, proxyVariables } from './proxy.ts';
 
-/** A driver, and the controls that a scenario has over what is behind its client. */
+/** A driver, and the controls with which a scenario manipulates the sidecar or fake behind it. */
 export interface Backend extends AsyncDisposable {
   readonly driver: Driver;
   /** Takes a lock, a leadership or a run away from its holder. */
   lose(name: string): Promise<unknown>;
   requestRelease(name: string, reason: string): Promise<unknown>;
   setUnavailable(on: boolean): Promise<unknown>;
-  /** Lets the next tick of a job begin, now or within its interval. */
+  /** Makes the job's next tick start, now or within its interval. */
   nextTick(name: string): Promise<unknown>;
   /** Resolves when exactly this many callers wait for the lock. */
   untilWaiting(name: string, count: number): Promise<unknown>;

@@ -20,14 +20,14 @@ beforeAll(async () => {
   };
 });
 
-/** Runs a command with the function for bash, in the strict mode of many scripts. */
+/** Runs a command with `leasehold_run`, under the strict bash options that many scripts use. */
 function runInBash(url: string, ...words: readonly string[]): Program {
   const script = `IFS='\n\t'; source '${CLIENT}'; leasehold_run "$@"; exit $?`;
   const env = { ...proxyVariables(broken), LEASEHOLD_URL: url };
   return Program.spawn('bash', ['-euc', script, 'bash', ...words], env);
 }
 
-describe.concurrent('the function for bash', () => {
+describe.concurrent('leasehold_run in bash', () => {
   it('runs a command under a lock and returns its exit code', async () => {
     const lock = cluster.node.lock('invoices/ü/bash');
     const first = await lock.acquire();
@@ -49,13 +49,13 @@ describe.concurrent('the function for bash', () => {
     await (await next).release();
   });
 
-  it('keeps the lock if a signal ends it while the command runs', async () => {
-    // The command reads until its input ends, which is when the script has ended.
+  it('keeps the lock if a signal kills the script while the command still runs', async () => {
+    // The command reads stdin until it closes, which happens when the script has exited.
     await runInBash(sidecar.url, 'orphan', 'sh', '-c', 'kill -USR1 $PPID; read _').finished;
     expect((await cluster.node.lock('orphan').status()).held).toBe(true);
   });
 
-  it('says why it does not run a command', async () => {
+  it('exits with distinct codes for an unreachable sidecar, a rejected request and wrong usage', async () => {
     const codes = [
       runInBash(broken.url, '--wait', '0s', 'invoices', 'true'),
       runInBash(sidecar.url, '--mode', 'none', 'invoices', 'true'),
@@ -66,7 +66,7 @@ describe.concurrent('the function for bash', () => {
 });
 
 it.concurrent.for(['SIGSTOP', 'SIGKILL'] as const)(
-  'after %s of the sidecar, bash ends its command before a rival gets the lock',
+  'after %s of the sidecar, bash stops its command before a rival gets the lock',
   async (signal) => {
     const own = await cluster.startSidecar(SHORT_TTL);
     const holders = ['trap "" TERM', 'trap "exit 3" TERM'].map(async (trap, index) => {

@@ -7,7 +7,7 @@ import { eventually, Program } from '../../harness/process/program.ts';
 
 /** For tests that wait until a session expires. */
 export const SHORT_TTL = '10s';
-/** For all other tests: a busy machine does not let it expire. */
+/** For all other tests: long enough not to expire on a busy machine. */
 const LONG_TTL = '60s';
 
 export interface Sidecar {

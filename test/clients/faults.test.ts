@@ -1,4 +1,4 @@
-/** Failures of the network, of the sidecar and of the program. A fake has none of these. */
+/** Tests failures of the network, the sidecar and the program. The fakes cannot simulate these. */
 import { beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../harness/process/program.ts';
 import { onlyIf } from '../support/conditions.ts';
@@ -6,7 +6,7 @@ import { startReal } from './backend.ts';
 import { Cluster, SHORT_TTL, untilWaitedFor, type Sidecar } from './cluster.ts';
 import { APIS, fenceOf, unique } from '../../harness/clients/driver.ts';
 
-/** A wait that a busy machine does not exhaust. */
+/** Long enough not to time out on a busy machine. */
 const wait = 200_000;
 const h = 'h';
 
@@ -28,7 +28,7 @@ describe.concurrent.each(APIS.map((api) => [api.title, api] as const))('%s clien
     const [name, hold] = [unique('renewed'), 12_000];
     proxy.loseFirstResponses('PUT');
     await driver.ok('acquire', { h, name, wait, hold });
-    // The timeout is the observation: the rival does not get the lock when the first hold ends.
+    // The expected timeout shows that the rival does not get the lock when the first hold period ends.
     const rival = cluster.node.lock(name).acquire({ timeout: hold + 2_000 });
     await expect(rival).rejects.toMatchObject({ code: 'TIMEOUT' });
     expect(await driver.ok('valid', { h })).toMatchObject({ valid: 'true' });
@@ -50,7 +50,7 @@ describe.concurrent.each(APIS.map((api) => [api.title, api] as const))('%s clien
     expect((await lock.acquire()).fence).toBeGreaterThan(fence);
   });
 
-  it('gets a free lock by try, and runs a tick, although the response is lost', async () => {
+  it('acquires a free lock with try, and runs a tick, although the response is lost', async () => {
     await using backend = await start();
     const { driver, proxy } = backend;
     proxy.loseFirstResponses('POST');
@@ -103,7 +103,7 @@ describe.concurrent.each(APIS.map((api) => [api.title, api] as const))('%s clien
     },
   );
 
-  it('is invalid before the sidecar has confirmed the release', async () => {
+  it('marks a hold invalid before the sidecar has confirmed its release', async () => {
     await using backend = await start();
     const { driver, proxy } = backend;
     const lock = cluster.node.lock(unique('releasing'));
@@ -117,14 +117,14 @@ describe.concurrent.each(APIS.map((api) => [api.title, api] as const))('%s clien
     await releasing;
   });
 
-  it('is invalid after a pause in which a rival got the lock', async () => {
+  it('reports a hold as invalid after a pause in which a rival got the lock', async () => {
     await using backend = await start();
     const { driver } = backend;
     const lock = cluster.node.lock(unique('paused'));
     await driver.ok('acquire', { h, name: lock.name, wait, hold: 5_000 });
     driver.program.child.kill('SIGSTOP');
     await lock.acquire();
-    // Only the clock can tell the client: the sidecar is out of reach.
+    // With the sidecar unreachable, the client can detect the loss only by its own clock.
     await backend.setUnavailable(true);
     const validity = driver.ok('valid', { h });
     driver.program.child.kill('SIGCONT');
@@ -150,7 +150,7 @@ describe.concurrent.each(APIS.map((api) => [api.title, api] as const))('%s clien
     });
     await untilWaitedFor(lock.write);
     await own.program.end('SIGKILL');
-    // Like a restarted one, this sidecar knows none of the ids.
+    // Switch to another sidecar. Like a restarted one, it knows none of the ids.
     proxy.target = sidecar.url;
 
     await driver.ok('lost', { h });

@@ -31,7 +31,7 @@ export class FaultProxy implements Disposable {
 
   static async start(target: string): Promise<FaultProxy> {
     const proxy = new FaultProxy(target);
-    // An idle connection that closes would be a fault that no test has asked for.
+    // Never close idle connections, which would inject an unintended fault.
     proxy.#server.keepAliveTimeout = 0;
     await once(proxy.#server.listen(0, '127.0.0.1'), 'listening');
     return proxy;

@@ -23,7 +23,7 @@ const RELEASE = 'b5bcb804';
 type Version = 'released' | 'current';
 type Command = readonly [string, ...string[]];
 
-/** Each builds the program in an empty directory, and returns the command that runs it. */
+/** For each language, builds the program in an empty directory and returns the command that runs it. */
 const BUILDS: Record<Language, (directory: string, version: Version) => Promise<Command>> = {
   async python(directory, version) {
     if (version === 'released') await copyReleased('python/leasehold.py', directory);
@@ -42,7 +42,7 @@ const BUILDS: Record<Language, (directory: string, version: Version) => Promise<
     }
     await copyFile(join(PROGRAMS, 'main.go'), join(directory, 'main.go'));
     await writeFile(join(directory, 'go.mod'), 'module example\n\ngo 1.24\n');
-    // With the flags of the driver, Go reuses the standard library that it has compiled for it.
+    // Use the same flags as the driver's build, so that Go reuses the compiled standard library.
     const env = { ...process.env, CGO_ENABLED: '0' };
     await run('go', ['build', '-trimpath', '-o', 'program', '.'], { cwd: directory, env });
     return [join(directory, 'program')];
@@ -106,7 +106,7 @@ describe.concurrent.each(CASES)('an old %s program with the %s client', (languag
     expect(await send(program, 'end')).toBe('released');
   });
 
-  it('renews its lock, and is invalid after a pause in which a rival got it', async () => {
+  it('renews its lock, and reports it invalid after a pause in which a rival got it', async () => {
     const program = start(sidecar.url);
     const lock = cluster.node.lock(unique('paused'));
     expect(await send(program, `${lock.name} 60s 6s`)).toMatch(/^held/);
@@ -134,7 +134,7 @@ describe.concurrent.each(CASES)('an old %s program with the %s client', (languag
   }
 
   if (language === 'go') {
-    it('returns the error of its context when that ends the wait', async () => {
+    it("returns the context's error when the context cancels the wait", async () => {
       const name = unique('deadline');
       await cluster.node.lock(name).acquire();
       const response = await send(start(sidecar.url, '500ms'), `${name} 60s 30s`);

@@ -11,7 +11,7 @@ if (process.argv.length > 2) process.env.LEASEHOLD_CLIENTS = process.argv.slice(
 const languages = selectedLanguages();
 
 await buildIfChanged();
-// One after the other: the scenarios wait for real TTLs, which compilers running beside them could exhaust.
+// Run sequentially: the scenarios use real TTLs, which could expire while compilers take up the CPU.
 const results = [...(await checkPackages()), await runScenarios()];
 process.exitCode = results.every(Boolean) ? 0 : 1;
 

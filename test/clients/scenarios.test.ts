@@ -1,4 +1,4 @@
-/** Every scenario runs against each real client and against its fake, so a fake cannot be kinder than the sidecar. */
+/** Every scenario runs against each real client and its fake, so a fake cannot be more lenient than the sidecar. */
 import { beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../harness/process/program.ts';
 import { onlyIf } from '../support/conditions.ts';
@@ -14,7 +14,7 @@ import {
   type Response,
 } from '../../harness/clients/driver.ts';
 
-/** Durations that a busy machine does not exhaust. */
+/** Long enough not to expire on a busy machine. */
 const [wait, hold] = [200_000, 200_000];
 /** A job with this interval has one tick during a test. */
 const RARELY = { every: 24 * 24 * 3_600_000, atMost: 200_000 };
@@ -259,7 +259,8 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
     const first = await enter('lead', { name });
     let hasSecondLed = false;
     const following = enter('lead', { name }).finally(() => (hasSecondLed = true));
-    // A fake does not list candidates. A whole lock cycle gives the second one time to lead wrongly.
+    // A fake does not list candidates. Run a whole lock cycle, to give the second candidate time to become leader by
+    // mistake.
     await isFree({ name: unique('meanwhile') });
     expect(await isValid(first.h)).toBe(true);
     expect(hasSecondLed).toBe(false);
@@ -323,7 +324,7 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
     expect(response).toMatchObject({ outcome: 'invalid' });
   });
 
-  it('without a sidecar, calls fail with advice instead of reporting a busy lock', async () => {
+  it('without a sidecar, calls fail with a setup hint instead of reporting a busy lock', async () => {
     await using own = await start();
     const name = unique('unavailable');
     await own.driver.ok('acquire', { h: 'held', name: unique('held'), wait, hold });

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
 
-/** The tests that need other languages than Node. `npm run test:clients` runs them. */
+/** The tests that need languages other than Node. `npm run test:clients` runs them. */
 export default defineConfig({
   root: join(import.meta.dirname, '../..'),
   test: {
@@ -12,7 +12,7 @@ export default defineConfig({
     // The tests mostly wait for locks to expire, so many run at once.
     maxWorkers: 2,
     maxConcurrency: 12,
-    // These limits only end tests that hang.
+    // These timeouts only serve to stop hanging tests.
     testTimeout: 300_000,
     hookTimeout: 300_000,
   },

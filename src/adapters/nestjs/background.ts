@@ -62,7 +62,7 @@ export class Background implements OnApplicationShutdown {
     if (this.#running.size === 0) return;
     const names = [...this.#running.keys()].join(', ');
     this.#logger.warn(
-      `not stopped after ${String((this.#patience ?? 0) / 1_000)} s: ${names}. The application goes on closing, and other processes wait until this work has ended`,
+      `not stopped after ${String((this.#patience ?? 0) / 1_000)} s: ${names}. Shutdown continues, and other processes wait until this work has finished`,
     );
   }
 

@@ -121,7 +121,10 @@ export class Declarations {
         const where = `${String(className)}.${String(key)}`;
         return new LeaseholdError('INVALID_ARGUMENT', `@Scheduled('${name}') of ${where}: ${why}`);
       };
-      if (!instance) throw refuse('a provider with a scope has no object at a tick');
+      if (!instance)
+        throw refuse(
+          'a provider with a scope has no instance to run the job on; use the default scope',
+        );
       const known = this.#jobs.get(name);
       const isSame = known?.key === key && prototypeOf(known.instance) === prototype;
       if (known && !isSame) {

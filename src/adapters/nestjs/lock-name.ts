@@ -64,6 +64,6 @@ function textOf(value: unknown, place: string, where: string): string {
   const what = value === '' ? 'empty' : value === null ? 'null' : `of type ${typeof value}`;
   throw new LeaseholdError(
     'INVALID_ARGUMENT',
-    `the name of the lock of ${where} needs a text or number for ${place}, and it is ${what}`,
+    `the name of the lock of ${where} needs a string or number for ${place}, and it is ${what}`,
   );
 }

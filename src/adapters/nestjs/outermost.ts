@@ -17,7 +17,7 @@ export class Outermost implements OnApplicationBootstrap, OnModuleDestroy {
       // With two modules, one could be the leader while the decorated methods check the other.
       throw new LeaseholdError(
         'INVALID_ARGUMENT',
-        'LeaseholdModule is there twice: import it once, with isGlobal: true',
+        'LeaseholdModule is imported twice: import it once, with isGlobal: true',
       );
     }
     for (const work of this.works) work.start();
@@ -42,7 +42,7 @@ export function orderHooks(modules: ModulesContainer, innermost: object): void {
   } catch (cause) {
     throw new LeaseholdError(
       'INVALID_ARGUMENT',
-      'instrument.instanceDecorator has put a proxy before the ModulesContainer of Nest, and a Map does not work behind one: let it return each Map as it is',
+      'instrument.instanceDecorator has wrapped Nest's ModulesContainer in a proxy, which breaks a Map: let it return each Map as it is',
       { cause },
     );
   }

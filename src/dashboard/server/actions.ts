@@ -20,7 +20,7 @@ interface RepairKind {
 }
 
 const REPAIRS: Readonly<Record<Repair, RepairKind>> = {
-  ask: { label: 'Ask for the lock', rules: [leases('get', 'update')] },
+  ask: { label: 'Request release', rules: [leases('get', 'update')] },
   take: {
     label: 'Take by force',
     rules: [leases('get', 'update', 'patch', 'delete')],
@@ -29,7 +29,7 @@ const REPAIRS: Readonly<Record<Repair, RepairKind>> = {
     label: 'Free its locks',
     rules: [leases('get', 'list', 'update', 'delete')],
   },
-  resign: { label: 'Ask to resign', rules: [leases('get', 'update')] },
+  resign: { label: 'Request resignation', rules: [leases('get', 'update')] },
   pause: { label: 'Pause', rules: [leases('get', 'update')] },
   resume: { label: 'Resume', rules: [leases('get', 'update')] },
   trigger: { label: 'Run once now', rules: [leases('get', 'update')] },

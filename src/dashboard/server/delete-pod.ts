@@ -23,7 +23,7 @@ export async function deletePod(
   { target: name, lock, waitsFor }: Pick<Action, 'target' | 'lock' | 'waitsFor'>,
 ): Promise<number> {
   if (!DNS_NAME.test(name)) {
-    throw invalid(`${JSON.stringify(name)} is no name of a Pod`);
+    throw invalid(`${JSON.stringify(name)} is not a valid Pod name`);
   }
   const { transport } = run.cluster;
   const { namespace } = run;
@@ -42,11 +42,11 @@ export async function deletePod(
     ['holds', listed(holds, MOST_NAMES)],
     ...(waits.length === 0 ? [] : [['waits for', listed(waits, MOST_NAMES)] as const]),
   ]);
-  run.paragraph('Its program is told to end. Its locks are free when it has ended.');
+  run.paragraph('The Pod is terminated gracefully. Its locks are free once it has exited.');
   run.paragraph(
     owner
-      ? `${owner.kind} ${owner.name} starts another Pod in its place.`
-      : 'Nothing starts another Pod in its place.',
+      ? `${owner.kind} ${owner.name} will create a replacement Pod.`
+      : 'No controller will replace this Pod.',
   );
   const declined = await run.confirm('Delete this Pod?');
   if (declined !== undefined) return declined;
@@ -64,7 +64,7 @@ export async function deletePod(
     return run.unchanged(`Pod ${name} was replaced or deleted meanwhile`, {});
   }
   if (outcome.kind !== 'done') throw errorOf(outcome, `delete Pod ${name}`);
-  run.line(`Pod ${name} ends.`);
+  run.line(`Pod ${name} is terminating.`);
   return 0;
 }
 

@@ -154,14 +154,18 @@ export class Dialogs {
       attempts: holders.map(({ attempt }) => attempt),
     } as const;
     if (repair !== 'ask')
-      return { ...watch, text: `${names} is ending, and still has lock ${view.name}.`, next: [] };
+      return {
+        ...watch,
+        text: `${names} is terminating, and still holds lock ${view.name}.`,
+        next: [],
+      };
     const all = actionsOf({ ...view, holders });
     const pods = all.filter((one) => one.repair === 'delete-pod');
     const next = pods.length > 0 ? pods : all.filter((one) => one.repair === 'take');
-    const has = holders.length === 1 ? 'has' : 'have';
+    const holds = holders.length === 1 ? 'holds' : 'hold';
     return {
       ...watch,
-      text: `${names} ${has} been asked, and still ${has} it.`,
+      text: `Release requested, but ${names} still ${holds} the lock.`,
       next: await Promise.all(next.map((one) => this.#permissions.judge(one))),
     };
   }

@@ -145,13 +145,20 @@ export class Feed {
   }
 
   #tell(changes: Partial<News>, troubles?: Message['troubles']): void {
-    const message = { news: this.#news(changes), troubles };
+    const message: Message = { news: this.#news(changes), troubles };
     for (const listener of this.#listeners) listener(message);
   }
 
   #news(changes: Partial<News>): News {
-    const nothing = { isAll: false, rows: [], gone: [], touched: [] };
-    return { at: this.#view.serverTime, link: this.#link, ...nothing, ...changes };
+    return {
+      at: this.#view.serverTime,
+      link: this.#link,
+      isAll: false,
+      rows: [],
+      gone: [],
+      touched: [],
+      ...changes,
+    };
   }
 
   podsOf(subject: SubjectId): ServicePods | undefined {

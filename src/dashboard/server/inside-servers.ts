@@ -63,7 +63,7 @@ export class LockServers {
     const names = servedNames(lease);
     const service = this.#running(namespace).find(({ name }) => name === names?.server);
     if (!names || !service) {
-      return { served: { problem: `no server of ${names?.server ?? lease} runs` } };
+      return { served: { problem: `lock server ${names?.server ?? lease} is not running` } };
     }
     try {
       const view = await this.#lock(service, names.lock);

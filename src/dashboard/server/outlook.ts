@@ -33,7 +33,7 @@ export async function outlookOf(
       if (holders.length === 0) return { risk: SAFE };
       const names = [...new Set(holders.map(nameOfProcess))];
       const said = [
-        'It decides itself. A program that hangs, or ignores requests, keeps the lock.',
+        'The holder decides whether to release. A program that hangs, or ignores requests, keeps the lock.',
       ];
       return { facts: [['holder', listed(names, MOST_NAMES)]], said, risk: SAFE };
     }
@@ -85,10 +85,10 @@ function warnings(
   isReadable: boolean,
 ): string[] {
   const soon = durationText(Math.ceil((session?.ttlSeconds ?? 0) / 3));
-  const notices = `The holder is alive. It works on until it notices that it has lost the lock: within ${soon}, or later if it is cut off.`;
+  const notices = `The holder is alive. It keeps working until it notices that it has lost the lock: within ${soon}, or later if it is cut off.`;
   if (isReadable) return [notices, 'Until then, only the fencing token protects your data.'];
-  const what = holder?.pod ? 'Delete its Pod' : 'End its process';
-  return [`It is alive. ${what} first, and remove the entry when it has ended.`];
+  const what = holder?.pod ? 'Delete its Pod' : 'Stop its process';
+  return [`It is alive. ${what} first, and remove the entry once it has exited.`];
 }
 
 export function lockNamed(
@@ -123,6 +123,6 @@ async function whyHarmless(
   if (isMissing(read)) return `Pod ${pod} is gone.`;
   const restarted = await restartedOf(transport, [session]);
   return restarted.has(session.lease)
-    ? `The process has ended: the container in Pod ${pod} was started again.`
+    ? `The process has exited: the container in Pod ${pod} was restarted.`
     : undefined;
 }

@@ -69,13 +69,13 @@ export class Picture {
     const { action: _, command: _command, ...rest } = trouble;
     const row = this.#rows.get(keyOf(trouble));
     const sentence =
-      row?.kind === 'lock' && row.who !== '' ? `${row.who} has it.` : 'It works again.';
+      row?.kind === 'lock' && row.who !== '' ? `${row.who} holds it.` : 'It works again.';
     const isFree = trouble.kind === 'terraform' || (row?.kind === 'lock' && row.who === '');
     const one = isFree ? 'It is free.' : sentence;
     return {
       ...rest,
       tone: 'good',
-      state: 'mended',
+      state: 'resolved',
       since: at,
       sentence: trouble.locks ? 'The deadlock is over.' : one,
       affected: '',

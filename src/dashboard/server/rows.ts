@@ -33,12 +33,12 @@ const MOST_WORDS = 50;
 
 const TONES: Readonly<Record<string, Tone>> = {
   held: 'good',
-  led: 'good',
+  'has a leader': 'good',
   running: 'good',
   live: 'good',
   serving: 'good',
   free: 'quiet',
-  waits: 'quiet',
+  idle: 'quiet',
   revoked: 'quiet',
   unreadable: 'bad',
   blocked: 'bad',
@@ -178,7 +178,7 @@ function whoHolds(view: LockView): string {
 function electionCells(view: ElectionView): Cells {
   const { state, leader, candidates, last } = view;
   return {
-    state: state === 'overdue' ? 'no leader' : state,
+    state: state === 'overdue' ? 'no leader' : state === 'led' ? 'has a leader' : state,
     who: leader ?? '',
     since: momentOf(view.since),
     waiting: Math.max(0, candidates.length - (leader === null ? 0 : 1)),
@@ -191,7 +191,7 @@ function jobCells(view: ScheduleView): Cells {
   const state = scheduleState(view);
   const hasFailed = last !== null && !['done', 'stopped'].includes(last.outcome);
   return {
-    state: state === 'idle' ? (hasFailed ? 'failed' : 'waits') : state,
+    state: state === 'idle' && hasFailed ? 'failed' : state,
     who: (run ?? last)?.process ?? '',
     since: momentOf(state === 'paused' ? pausedSince : (run ?? last)?.began),
     words: [run?.session, run?.pod, last?.session].join(' '),

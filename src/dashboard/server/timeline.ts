@@ -42,7 +42,9 @@ export class History {
       const { namespace, session, time, type } = change;
       const at = this.#deleted.get(`${namespace}/${session ?? ''}`) ?? Infinity;
       const isAfter = ENDINGS.has(type) && Date.parse(time) >= at;
-      return isAfter ? { ...change, type: 'released', reason: 'its Pod was deleted here' } : change;
+      return isAfter
+        ? { ...change, type: 'released', reason: 'its Pod was deleted from this dashboard' }
+        : change;
     });
   }
 

@@ -183,7 +183,7 @@ function unreadable(view: LockView, remedy: string, [damage]: readonly Damage[] 
     ...base,
     tone: 'bad',
     state: 'blocked',
-    sentence: `${what} cannot be read. Nobody gets the lock.${lives}`,
+    sentence: `${what} cannot be read. The lock cannot be acquired.${lives}`,
     action: holder?.pod ? deletePod(view.namespace, holder.pod) : removeEntry(view, attempt),
   };
 }
@@ -205,7 +205,7 @@ function stuckLock(view: LockView, { message, data }: Finding, remedy: string): 
     ...base,
     tone: Number(data?.seconds) >= LONG_SECONDS ? 'bad' : 'warn',
     state: 'held long',
-    sentence: `Held by ${who}, which is alive. ${String(queue.length)} ${queue.length === 1 ? 'waits' : 'wait'}.`,
+    sentence: `Held by ${who}, which is alive. ${String(queue.length)} waiting.`,
     action: pod ? deletePod(namespace, pod, { lock: name }) : actionOn('ask', view),
   };
 }
@@ -338,24 +338,24 @@ function serverTrouble(
   const why = stuck
     ? ` Pod ${stuck.pod} does not start: ${stuck.why}.`
     : ended
-      ? ` The last one ended in Pod ${ended.pod}: ${ended.why}.`
+      ? ` Last termination, in Pod ${ended.pod}: ${ended.why}.`
       : '';
   if (living === 0) {
-    const affected = 'all that use its locks';
+    const affected = 'all clients of this lock server';
     return { ...base, state: 'down', sentence: sentenceOf(message) + why, affected };
   }
   const all = Math.max(living, expected ?? view.servers.length);
   const run =
     all === 1
-      ? 'A single server runs'
-      : `${String(living)} of ${String(all)} servers ${living === 1 ? 'runs' : 'run'}`;
+      ? 'Only one server is running'
+      : `${String(living)} of ${String(all)} servers ${living === 1 ? 'is' : 'are'} running`;
   const missing = view.partsWithoutServer.length;
   if (missing > 0) {
-    const sentence = `${run}. Locks in ${String(missing)} of ${String(view.parts)} parts wait until the others take over, within seconds.`;
+    const sentence = `${run}. Locks in ${String(missing)} of ${String(view.parts)} partitions are unavailable for a few seconds, until other servers take over.`;
     return { ...base, state: 'partial', sentence: sentence + why };
   }
   const pod = view.servers[0]?.pod;
-  const sentence = `${run}${pod ? `, in Pod ${pod}` : ''}. If it ends, locks wait for the next one.`;
+  const sentence = `${run}${pod ? `, in Pod ${pod}` : ''}. If it stops, locks are unavailable until another server starts.`;
   return { ...base, state: 'one server', sentence: sentence + why };
 }
 

@@ -95,7 +95,7 @@ function Calm() {
 }
 
 function waitText(waiting: number): string {
-  return waiting === 1 ? '1 waits, for' : `${numberText(waiting)} wait, for up to`;
+  return waiting === 1 ? '1 waiting for' : `${numberText(waiting)} waiting for up to`;
 }
 
 function Line({ trouble }: { trouble: Trouble }) {
@@ -128,7 +128,7 @@ function Line({ trouble }: { trouble: Trouble }) {
           <ActionButton action={action} />
         ) : (
           <a class="button" href={hashOf(trouble)}>
-            Look
+            Details
           </a>
         )}
       </span>

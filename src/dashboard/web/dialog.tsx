@@ -143,9 +143,9 @@ function Asking({ first }: { first: Action }) {
       {isBusy && (
         <p role="status" class="busy">
           {!question
-            ? 'Looking at what is there now …'
+            ? 'Reading the current state …'
             : action.repair === 'ask'
-              ? 'Asked. Waiting for an answer …'
+              ? 'Release requested. Waiting for the holder …'
               : 'Waiting for the result …'}
         </p>
       )}
@@ -238,7 +238,7 @@ function Choices({
     first !== undefined && second !== undefined && first.since > second.since + 1_000;
   return (
     <fieldset disabled={isBusy}>
-      <legend>If one of them ends, the others go on:</legend>
+      <legend>Deleting one of these Pods unblocks the others:</legend>
       {all.map((choice, index) => (
         <label key={choice.target}>
           <input
@@ -280,7 +280,7 @@ function Shown({ question, command }: { question: Question; command: string }) {
       <Said texts={said} />
       {id !== undefined && (
         <details class="same">
-          <summary>The same in a terminal</summary>
+          <summary>Equivalent command</summary>
           <Command text={command} />
         </details>
       )}
@@ -314,7 +314,7 @@ function Watched({ watch: { lock, attempts, text, next } }: { watch: Watch }) {
     view?.state === 'unreadable' ||
     holders.some(({ attempt }) => attempts.includes(attempt));
   const names = [...new Set(holders.map(nameOfProcess))];
-  const has = names.length === 1 ? 'has' : 'have';
+  const holds = names.length === 1 ? 'holds' : 'hold';
   const name = `lock ${printable(page?.subject.name ?? lock.lease)}`;
   return (
     <>
@@ -325,7 +325,7 @@ function Watched({ watch: { lock, attempts, text, next } }: { watch: Watch }) {
           <State tone="good">
             {names.length === 0
               ? `${name} was released.`
-              : `${listed(names, MOST_NAMES)} ${has} ${name} now.`}
+              : `${listed(names, MOST_NAMES)} ${holds} ${name} now.`}
           </State>
         )}
       </p>

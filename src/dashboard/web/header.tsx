@@ -67,7 +67,7 @@ function Connection() {
     lost: [
       'warn',
       `Unknown since ${time}`,
-      'The program that shows this page does not answer. If it has ended, start it again.',
+      'The dashboard process is not responding. If it has exited, start it again.',
     ],
   }[state] as [string, string, string];
   return (

@@ -224,7 +224,7 @@ function Line({ row, index, top }: { row: Row; index: number; top: number }) {
         <Age since={since} />
       </span>
       <span role="cell" class="waiting">
-        {waiting > 0 && `${String(waiting)} ${waiting === 1 ? 'waits' : 'wait'}`}
+        {waiting > 0 && `${String(waiting)} waiting`}
       </span>
     </div>
   );

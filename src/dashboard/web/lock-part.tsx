@@ -19,7 +19,7 @@ export function LockPart({ view }: { view: LockView }) {
         {permits && (
           <p>
             {permits.held} of {permits.limit} permits are in use
-            {permits.resized && `; its programs state ${String(permits.stated)}`}.
+            {permits.resized && `; its clients are configured with ${String(permits.stated)}`}.
           </p>
         )}
         {holders.slice(0, MOST_HOLDERS).map((holder) => (
@@ -34,16 +34,16 @@ export function LockPart({ view }: { view: LockView }) {
               ['node', nodeOf(holder.pod)],
               [
                 'process',
-                holder.sessionState === 'live' ? 'renews, so it lives' : holder.sessionState,
+                holder.sessionState === 'live' ? 'alive and renewing' : holder.sessionState,
               ],
             ]}
           />
         ))}
-        {holders.length + probableHolders.length === 0 && <p class="calm">Nobody holds it.</p>}
+        {holders.length + probableHolders.length === 0 && <p class="calm">No holder.</p>}
       </Section>
       <Section title={waiting === 0 ? 'Queue' : `Queue of ${String(waiting)}`}>
         {queue.length === 0 ? (
-          <p class="calm">Nobody waits.</p>
+          <p class="calm">No waiters.</p>
         ) : (
           <ol class="log queue">
             {queue.slice(0, MOST_WAITERS).map((waiter) => (
@@ -59,7 +59,7 @@ export function LockPart({ view }: { view: LockView }) {
 
 function Holder({ holder, lock }: { holder: HolderView; lock: LockView }) {
   const { pod, fence, since, releaseRequested, permits, mode, ttlSeconds } = holder;
-  const ttl = lock.server === undefined ? durationText(ttlSeconds) : 'some seconds';
+  const ttl = lock.server === undefined ? durationText(ttlSeconds) : 'a few seconds';
   const reader = mode === 'shared' ? 'reader' : null;
   return (
     <Facts
@@ -76,7 +76,7 @@ function Holder({ holder, lock }: { holder: HolderView; lock: LockView }) {
         ],
         ['fence', fence],
         ['holds as', permits === null ? reader : counted(permits, 'permit')],
-        ['asked to release', releaseRequested === '' ? 'yes' : releaseRequested],
+        ['release requested', releaseRequested === '' ? 'yes' : releaseRequested],
         ['metadata', holder.metadata === null ? 'none' : <code>{metadataText(holder)}</code>],
       ]}
     />

@@ -28,18 +28,18 @@ export function ServerPart({
             ['running', expected === null ? null : `${String(living)} of ${String(expected)}`],
             ['does not start', stuck && `${stuck.pod}: ${stuck.why}`],
             [
-              'last one ended',
+              'last termination',
               ended && (
                 <>
                   {printable(`${ended.pod}: ${ended.why}`)}, <Moment at={ended.at} />
                 </>
               ),
             ],
-            ['parts served', `${String(served)} of ${String(parts)}`],
+            ['partitions served', `${String(served)} of ${String(parts)}`],
           ]}
         />
         <Table
-          titles={['Pod', 'State', 'Parts', 'Node', 'Address']}
+          titles={['Pod', 'State', 'Partitions', 'Node', 'Address']}
           lines={servers.map((server) => ({
             key: server.session,
             cells: [
@@ -63,15 +63,17 @@ export function ServerPart({
 function Locks({ view: { namespace, lease, name, parts } }: { view: LockServerView }) {
   const server = { kind: 'server', namespace, lease } as const;
   const inside = useAnswer(hashOf(server), () => requestAbout<Inside>('inside', server), EVERY_MS);
-  if (!inside) return <p class="calm">Asking the servers for their locks …</p>;
+  if (!inside) return <p class="calm">Querying the servers for their locks …</p>;
   const { rows, total, recovering, problem } = inside;
   return (
     <Section title={`Locks: ${numberText(total)}`}>
-      {problem !== undefined && <p class="calm">They cannot be asked: {printable(problem)}.</p>}
+      {problem !== undefined && (
+        <p class="calm">The servers cannot be queried: {printable(problem)}.</p>
+      )}
       {recovering && (
         <p class="trouble">
-          {recovering.parts} of {parts} parts recover from the crash of a server. Free locks whose
-          last holder has not come back wait
+          {recovering.parts} of {parts} partitions are recovering from a server crash. Free locks
+          whose last holder has not reconnected are unavailable
           {recovering.until !== null && (
             <>
               {' '}
@@ -89,7 +91,7 @@ function Locks({ view: { namespace, lease, name, parts } }: { view: LockServerVi
             <a href={hashOf(row)}>{printable(row.name)}</a>,
             printable(row.who),
             <Age since={row.since} />,
-            row.waiting > 0 && `${String(row.waiting)} wait`,
+            row.waiting > 0 && `${String(row.waiting)} waiting`,
           ],
         }))}
       />

@@ -131,7 +131,7 @@ function Situation({
     return (
       <p class="trouble" role="status">
         <b>The holder has changed.</b> {printable(listed(names, MOST_NAMES))}{' '}
-        {names.length === 1 ? 'has' : 'have'} it now.
+        {names.length === 1 ? 'holds' : 'hold'} it now.
       </p>
     );
   }
@@ -202,7 +202,7 @@ function Actions({ page, trouble }: { page: Page; trouble: Trouble | undefined }
 function Deadlock({ deadlock: { members } }: { deadlock: DeadlockView }) {
   const last = members.length - 1;
   return (
-    <Section title="They wait for each other">
+    <Section title="Deadlock cycle">
       <ol class="circle">
         {members.map((member, index) => (
           <li key={member.session + member.holds.lease}>
@@ -227,9 +227,9 @@ function Deadlock({ deadlock: { members } }: { deadlock: DeadlockView }) {
 function Events({ events }: { events: readonly EventView[] | null }) {
   if (events?.length === 0) return null;
   return (
-    <Section title="Events of the cluster">
+    <Section title="Kubernetes Events">
       {events === null ? (
-        <p class="calm">They cannot be read: that needs the role leasehold-viewer.</p>
+        <p class="calm">Reading Events needs the role leasehold-viewer.</p>
       ) : (
         <ol class="log">
           {events.toReversed().map(({ time, reason, message, count }) => (

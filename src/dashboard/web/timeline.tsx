@@ -11,7 +11,7 @@ export function Timeline({ spans }: { spans: readonly Span[] }) {
   if (spans.length === 0) {
     return (
       <Section title="Timeline">
-        <p class="calm">Nobody has had it since this program was started.</p>
+        <p class="calm">No holder since the dashboard started.</p>
       </Section>
     );
   }
@@ -59,7 +59,7 @@ function Line({ span }: { span: Span }) {
         <b>{printable(who)}</b>{' '}
         {since !== null && `for ${spanText(since, until ?? now.value)}${waited}`}
       </span>
-      <State tone={tone}>{until === null ? 'has it now' : ending}</State>
+      <State tone={tone}>{until === null ? 'current holder' : ending}</State>
     </li>
   );
 }

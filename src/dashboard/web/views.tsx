@@ -38,19 +38,20 @@ export function ViewOf({ page }: { page: Page }) {
 }
 
 const ABSENCES: Readonly<Partial<Record<Kind, string>>> = {
-  lock: 'Nobody uses it now, so it has no Lease.',
-  served: 'Nobody holds it or waits for it.',
+  lock: 'This lock is not in use, so it has no Lease.',
+  served: 'This lock has no holder and no waiters.',
   terraform: 'It is not locked now.',
 };
 
 function absence({ subject, served }: Page): string {
-  if (served?.problem !== undefined) return `It cannot be asked for: ${printable(served.problem)}.`;
+  if (served?.problem !== undefined)
+    return `The lock server cannot be queried: ${printable(served.problem)}.`;
   return ABSENCES[subject.kind] ?? 'There is no Lease of this name now.';
 }
 
 function Shards({ shards }: Pick<Page, 'shards'>) {
   return (
-    <Section title="Who has which">
+    <Section title="Shard owners">
       <Table
         titles={['Shard', 'Process', 'State', 'Since']}
         lines={shards.map((row) => ({
@@ -110,8 +111,8 @@ function ElectionPart({ view }: { view: ElectionView }) {
             ['since', <Moment at={momentOf(since)} />],
             ['renewed', <Moment at={momentOf(renewed)} />],
             ['lasts', `${durationText(leaseDurationSeconds)} after each renewal`],
-            ['changes so far', String(transitions)],
-            ['asked to resign', view.resignRequested ? 'yes' : null],
+            ['leader transitions', String(transitions)],
+            ['resignation requested', view.resignRequested ? 'yes' : null],
             ['publishes', value],
           ]}
         />
@@ -148,7 +149,7 @@ function JobPart({ view, ticks }: { view: ScheduleView; ticks: readonly number[]
       <Section title="Now">
         <Facts
           facts={[
-            ['plan', plan],
+            ['schedule', plan],
             ['runs in', run?.process],
             ['since', run && <Moment at={momentOf(run.began)} />],
             ['paused', paused ? pause : null],
@@ -210,7 +211,7 @@ function ProcessPart({ view }: { view: SessionView }) {
           ['process', process ?? 'revoked'],
           ['Pod', pod],
           ['node', nodeOf(pod)],
-          ['began', <Moment at={momentOf(started)} />],
+          ['started', <Moment at={momentOf(started)} />],
           ['renewed', <Moment at={momentOf(renewed)} />],
           ['counts as dead', `after ${durationText(ttlSeconds)} without a renewal`],
           ['holds', holds.join(', ') || 'nothing'],

@@ -14,7 +14,10 @@ export function isOpen(port: number): Promise<boolean> {
   });
 }
 
-/** Those of a demo that has ended by itself are gone at once; those of a killed one soon. */
+/**
+ * Waits until the demo's processes and files are gone, which takes a moment if it was killed, and checks that its port
+ * is closed.
+ */
 export async function nothingIsLeft(
   directory: string,
   pids: readonly number[],

@@ -25,13 +25,13 @@ async function portInFiles(): Promise<number> {
 }
 
 needs(TERMINAL).describe('npm run demo in a terminal', () => {
-  it('takes a screen of its own, and gives the old one back', async () => {
+  it('switches to the alternate screen, and restores the terminal on exit', async () => {
     const environment = { TMPDIR: directory, NO_COLOR: '1' };
     const demo = Program.spawnInTerminal([RUN, '--seconds', '3600'], environment);
     await demo.printed(/HOLDS THE LOCK/);
     const port = await portInFiles();
     expect(await isOpen(port)).toBe(true);
-    // The terminal's own process has the demo as its child.
+    // The demo is a child of the process that provides the terminal.
     const pids = childrenOf(demo.pid).flatMap((pid) => [pid, ...childrenOf(pid)]);
     expect(pids.length).toBeGreaterThanOrEqual(6);
     demo.write('\u0003');

@@ -8,7 +8,7 @@ import { Program, childrenOf, eventually, isAlive } from '../../../harness/proce
 import { nothingIsLeft } from './leftovers.ts';
 
 const RUN = fileURLToPath(new URL('../../../demo/run.ts', import.meta.url));
-/** Longer than any test: they end the demo when they have seen what they wait for. */
+/** Longer than any test. Each test stops the demo once it has seen the expected output. */
 const LONG = ['--seconds', '3600', '--seed', '7'];
 
 let directory: string;
@@ -18,7 +18,7 @@ beforeEach(async () => {
   started = [];
   directory = await mkdtemp(join(tmpdir(), 'leasehold-demo-test-'));
   return async () => {
-    // What a test that failed has left would be in the way of the next.
+    // Kill the processes that a failed test has left, so that they do not affect the next test.
     for (const { child } of started) child.kill('SIGKILL');
     await Promise.all(started.map(({ finished }) => finished));
     await rm(directory, { recursive: true, force: true });
@@ -37,7 +37,7 @@ async function portOf(program: Program): Promise<number> {
 }
 
 describe('npm run demo', () => {
-  it('shows crashes, a freeze and a refused write, and no overlap', async () => {
+  it('shows crashes, a freeze and a rejected write, without overlapping holders', async () => {
     const demo = start(...LONG);
     const [, killed] = await demo.printed(/(worker-\d+) is killed \(SIGKILL\) while it holds/);
     await demo.printed(
@@ -57,7 +57,7 @@ describe('npm run demo', () => {
     expect(code).toBe(0);
   });
 
-  it('ends by itself in time, and leaves nothing behind', async () => {
+  it('exits when its time is up, and leaves no processes or files behind', async () => {
     const demo = start('--seconds', '2', '--seed', '1');
     const port = await portOf(demo);
     const { code, output, errors } = await demo.finished;
@@ -68,22 +68,25 @@ describe('npm run demo', () => {
 
   it.each([
     ['SIGHUP', 'while a worker is frozen', /is frozen \(SIGSTOP\)/, 1],
-    ['SIGINT', 'twice, while somebody holds the lock', /holds the lock/, 2],
-  ] as const)('leaves nothing behind after %s %s', async (signal, _, moment, times) => {
-    const demo = start(...LONG);
-    const port = await portOf(demo);
-    await demo.printed(moment);
-    const pids = childrenOf(demo.pid);
-    // The caretaker too, less one worker if the story has just killed it.
-    expect(pids.length).toBeGreaterThanOrEqual(5);
-    for (let time = 0; time < times; time += 1) demo.child.kill(signal);
-    const { code, errors } = await demo.finished;
-    expect({ code, errors }).toEqual({ code: 0, errors: '' });
-    expect(pids.filter(isAlive)).toEqual([]);
-    await nothingIsLeft(directory, pids, port);
-  });
+    ['SIGINT', 'twice, while a worker holds the lock', /holds the lock/, 2],
+  ] as const)(
+    'leaves no processes or files behind after %s %s',
+    async (signal, _, moment, times) => {
+      const demo = start(...LONG);
+      const port = await portOf(demo);
+      await demo.printed(moment);
+      const pids = childrenOf(demo.pid);
+      // The count includes the caretaker, and may lack a worker that was just killed.
+      expect(pids.length).toBeGreaterThanOrEqual(5);
+      for (let time = 0; time < times; time += 1) demo.child.kill(signal);
+      const { code, errors } = await demo.finished;
+      expect({ code, errors }).toEqual({ code: 0, errors: '' });
+      expect(pids.filter(isAlive)).toEqual([]);
+      await nothingIsLeft(directory, pids, port);
+    },
+  );
 
-  it('can be interrupted when it has hardly begun', async () => {
+  it('shuts down cleanly on SIGINT during startup', async () => {
     const demo = start(...LONG);
     await eventually('the first file', async () => (await readdir(directory)).length > 0);
     const caretaker = childrenOf(demo.pid);
@@ -92,11 +95,11 @@ describe('npm run demo', () => {
     expect(await readdir(directory)).toEqual([]);
   });
 
-  it('replaces workers that somebody else ends, and leaves nothing behind when it is killed', async () => {
+  it('replaces workers that are stopped externally, and cleans up when it is killed itself', async () => {
     const demo = start(...LONG);
     const [, kubeconfig = ''] = await demo.printed(/--kubeconfig (\S+) get leases/);
     const port = await portOf(demo);
-    // The story begins with two acts that spare whoever leads.
+    // Pick the leader, because the first two faults never affect it.
     const [, leader = ''] = await demo.printed(/(worker-\d+) leads/);
     const { transport, namespace } = await openCluster({ kubeconfig });
     await transport.request({
@@ -104,7 +107,7 @@ describe('npm run demo', () => {
       path: `/api/v1/namespaces/${namespace}/pods/${leader}`,
     });
     transport.close();
-    await demo.printed(new RegExp(`${leader} ends in order`));
+    await demo.printed(new RegExp(`${leader} exits gracefully`));
     const next = new RegExp(`(worker-\\d+) starts, pid (\\d+), for ${leader}\n`);
     const [, replaced = '', pid] = await demo.printed(next);
     process.kill(Number(pid), 'SIGKILL');
@@ -114,7 +117,7 @@ describe('npm run demo', () => {
     await nothingIsLeft(directory, pids, port);
   });
 
-  it('ends when nobody reads what it prints', async () => {
+  it('exits when its stdout is closed', async () => {
     const demo = start(...LONG);
     const port = await portOf(demo);
     await demo.printed(/holds the lock .* after worker-/);
@@ -124,7 +127,7 @@ describe('npm run demo', () => {
     await nothingIsLeft(directory, pids, port);
   });
 
-  it('says in one line that it has no place for its files', async () => {
+  it('prints a one-line error if it cannot create its temporary directory', async () => {
     const environment = { TMPDIR: join(directory, 'missing') };
     const demo = Program.spawn(process.execPath, [RUN], environment);
     const { code, errors } = await demo.finished;
@@ -132,7 +135,7 @@ describe('npm run demo', () => {
     expect(errors).toMatch(/^the demo cannot make a directory for its files in .*missing\n$/);
   });
 
-  it('explains itself, and what it does not understand', async () => {
+  it('prints help, and exits with 64 on invalid options', async () => {
     expect(await start('--help').finished).toMatchObject({ code: 0, errors: '' });
     const { code, errors } = await start('--seconds', 'soon').finished;
     expect(code).toBe(64);

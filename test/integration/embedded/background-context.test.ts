@@ -5,7 +5,7 @@ import type { Leasehold } from '../../../src/index.ts';
 import { ApiServer, connectToServer } from '../../../src/testing/index.ts';
 import { isCollected } from '../../../harness/util/collected.ts';
 
-/** With this ttl, so many requests take a few renewals. */
+/** A short TTL, so that renewals soon produce the requests that the test inspects. */
 const TTL = '2s';
 const SOME = 4;
 
@@ -17,7 +17,7 @@ beforeAll(async () => {
   return () => server.stop();
 });
 
-/** Resolves with the stores in which the next requests are written. */
+/** Resolves with the AsyncLocalStorage store that was active when each of the next requests was written. */
 function nextRequests(): Promise<readonly unknown[]> {
   const stores: unknown[] = [];
   const write = Reflect.get<Socket, 'write'>(Socket.prototype, 'write');
@@ -37,19 +37,19 @@ function nextRequests(): Promise<readonly unknown[]> {
 
 const once = { cron: '* * * * * *', atMost: '10s' } as const;
 
-// A web service does this while it answers a request, and goes on for years.
+// A web service makes these calls while it handles one request, and then keeps running for a long time.
 it.for<[string, (client: Leasehold) => Promise<unknown>]>([
   ['a lock', (client) => client.lock('a').acquire()],
-  ['the work under a lock', (client) => client.lock('a').run(() => undefined)],
-  ['a lock that is tried', (client) => client.lock('a').tryAcquire()],
-  ['a lock to read by', (client) => client.readWriteLock('b').read.acquire()],
+  ['lock.run', (client) => client.lock('a').run(() => undefined)],
+  ['tryAcquire', (client) => client.lock('a').tryAcquire()],
+  ['a read lock', (client) => client.readWriteLock('b').read.acquire()],
   ['a permit', (client) => client.semaphore('c', { permits: 2 }).acquire()],
   ['several locks', (client) => client.lockAll(['d', 'e']).acquire()],
   ['a lock of a lock server', (client) => client.server('orders').lock('f').acquire()],
-  ['a term', (client) => client.election('g', { priority: 1 }).acquire()],
+  ['an election', (client) => client.election('g', { priority: 1 }).acquire()],
   ['a group', (client) => client.group('h').join()],
   [
-    'an observation',
+    'group.observe',
     async (client) => {
       for await (const state of client.group('h').observe()) return state;
       return undefined;
@@ -58,30 +58,33 @@ it.for<[string, (client: Leasehold) => Promise<unknown>]>([
   ['a job', (client) => client.once('i', once).tryRun(() => undefined)],
   ['a counter', (client) => client.counter('j').add(1)],
   ['a barrier', (client) => client.barrier('k', { parties: 1 }).arrive()],
-])('%s leaves nothing behind in the async context of its call', async ([, call]) => {
-  const told: string[] = [];
-  let isOver = false;
-  const client = await connectToServer(server, {
-    ttl: TTL,
-    onEvent: ({ type }) => {
-      if (isOver && request.getStore()) told.push(type);
-      // A process that stalls loses its session, and renews nothing without a new one.
-      if (type === 'session-lost') client.lock('next').acquire().catch(String);
-    },
-  });
-  onTestFinished(() => client.close());
-  // Counters and jobs need no session: something has to go on after the call.
-  const store = new WeakRef({});
-  const use = async (): Promise<unknown> => {
-    const result = await call(client);
-    await client.lock('of the session').acquire();
-    return result;
-  };
-  const result = await request.run(store.deref() ?? {}, use);
-  isOver = true;
-  expect(await nextRequests()).toEqual(Array.from({ length: SOME }, () => undefined));
-  expect(told).toEqual([]);
-  expect(await isCollected(store)).toBe(true);
-  // Whatever the call has given is still held.
-  expect([result]).toHaveLength(1);
-});
+])(
+  "background work does not retain the caller's async context after using %s",
+  async ([, call]) => {
+    const told: string[] = [];
+    let isOver = false;
+    const client = await connectToServer(server, {
+      ttl: TTL,
+      onEvent: ({ type }) => {
+        if (isOver && request.getStore()) told.push(type);
+        // A stalled process loses its session. Start a new one, or no more renewals would be sent.
+        if (type === 'session-lost') client.lock('next').acquire().catch(String);
+      },
+    });
+    onTestFinished(() => client.close());
+    // Counters and jobs need no session, so also acquire a lock to keep background requests going.
+    const store = new WeakRef({});
+    const use = async (): Promise<unknown> => {
+      const result = await call(client);
+      await client.lock('of the session').acquire();
+      return result;
+    };
+    const result = await request.run(store.deref() ?? {}, use);
+    isOver = true;
+    expect(await nextRequests()).toEqual(Array.from({ length: SOME }, () => undefined));
+    expect(told).toEqual([]);
+    expect(await isCollected(store)).toBe(true);
+    // Keep the call's result referenced until here.
+    expect([result]).toHaveLength(1);
+  },
+);

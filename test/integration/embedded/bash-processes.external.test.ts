@@ -58,7 +58,7 @@ needs(installed('bash'), installed('curl')).describe('leasehold_run in bash', ()
 
   it.for(children)('kills a child %s when the lock is lost', async ([name, child]) => {
     const lock = `lost ${name}`;
-    // The variable of the client is the only place that has the id of the hold.
+    // The hold's id is only available in the client's internal variable.
     const lose = 'curl -qs --noproxy "*" -X DELETE "$lh_lock/$lh_id"';
     const work = `work() { ${child} read -r _; ${lose}; read -r _; }`;
     const script = start(`${work}; leasehold_run --hold 15s '${lock}' work`);
@@ -79,7 +79,7 @@ needs(installed('bash'), installed('curl')).describe('leasehold_run in bash', ()
   });
 
   it.for(['HUP', 'INT', 'TERM'] as const)(
-    'forwards SIG%s, holds the lock during the shutdown, and then ends the script',
+    'forwards SIG%s, holds the lock during the shutdown, and then terminates the script',
     async (name) => {
       const script = start(`leasehold_run ${name} ${GRACEFUL} || true; echo continued`);
       await script.printed(/started/);

@@ -8,7 +8,7 @@ import { startElector } from '../../../harness/cluster/elector.ts';
 const directory = useDirectory();
 const TIMES = ['--lease-duration', '6s', '--renew-deadline', '4s', '--retry-period', '500ms'];
 
-it('lets a Lease be taken by force from a leader with client-go, which knows nothing of leasehold', async () => {
+it('resign --force takes the Lease from a client-go leader that ignores resign requests', async () => {
   await using server = await ApiServer.start();
   const kubeconfigPath = directory('kubeconfig');
   await writeFile(kubeconfigPath, server.kubeconfig());
@@ -38,7 +38,7 @@ it('lets a Lease be taken by force from a leader with client-go, which knows not
     await candidate.printed(/pid/);
     await elector.waitFor('stopped-leading');
   } else {
-    // Its next renewal came before the candidate's watch.
+    // The old leader renewed before the candidate's watch delivered the change.
     expect(forced).toMatchObject({ code: 76 });
     expect(forced.errors).toMatch(/go took election foreign-leader right back/);
   }

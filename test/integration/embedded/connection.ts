@@ -2,14 +2,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ClusterConnection } from '../../../harness/cluster/access.ts';
 
-/** Where the connection data of the embedded API server are, from vitest's main process on. */
+/** The file in which vitest's main process stores the connection data of the embedded API server. */
 export const embeddedConnectionPath = join(
   tmpdir(),
   `leasehold-embedded-${String(process.pid)}`,
   'connection.json',
 );
 
-/** The connection data of an embedded API server. Everybody is the admin there, without a client certificate. */
+/** The connection data of an embedded API server. All clients use the admin token; there are no client certificates. */
 export function connectionTo(
   server: { readonly url: string; readonly ca: string; readonly adminToken: string },
   kubeconfigPath: string,

@@ -1,7 +1,7 @@
 /**
- * An application that holds a lock by each copy of leasehold, and runs on as a web service does.
+ * An application that holds one lock through each copy of leasehold, and keeps running like a web service.
  *
- * Words: what `releaseOnSignals` is, and the copies: paths of their main files.
+ * Arguments: the value of `releaseOnSignals`, then the path of each copy's main file.
  */
 import { createServer } from 'node:http';
 import { createRequire } from 'node:module';
@@ -17,7 +17,7 @@ const release: leasehold.ConnectOptions =
 
 for (const [index, path] of copies.entries()) {
   const { connect } = (index % 2 === 0 ? await import(path) : require(path)) as typeof leasehold;
-  // One that has nothing to release, and is closed early.
+  // An extra client that holds nothing and is closed early.
   const early = await connect(release);
   const client = await connect({ ...release, ttl: LONG_TTL });
   await client.lock(`lock-${String(index)}`).acquire();

@@ -20,7 +20,7 @@ beforeAll(async () => {
   server = await ApiServer.start();
   writeFileSync(directory('kubeconfig'), server.kubeconfig());
   observer = await connectToServer(server);
-  // An application and its packages have a copy each.
+  // Simulate an application whose dependencies each bundle their own copy of leasehold.
   copies = ['one', 'two', 'three'].map((name) => {
     const copy = directory(name);
     cpSync(SOURCES, join(copy, 'src'), { recursive: true });

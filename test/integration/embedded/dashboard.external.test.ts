@@ -43,7 +43,7 @@ async function start(isReadOnly = false, namespace?: string): Promise<ServedDash
   return serveDashboard(cluster, { isReadOnly, namespace, folder: folder('page') });
 }
 
-/** Opens the page of a lock as a user does: by the search. */
+/** Opens a lock's page through the search, as a user would. */
 async function open(lock: string): Promise<void> {
   await page.getByRole('searchbox').fill(lock);
   await page.getByRole('link', { name: lock, exact: true }).last().click();
@@ -61,7 +61,7 @@ async function send(method: 'POST' | 'DELETE', path: string, body?: object): Pro
   return sent.body.metadata.uid ?? '';
 }
 
-/** Leaves a state locked, as a run of Terraform that has died. Returns the id of the lock. */
+/** Creates a state lock like that of a crashed Terraform run. Returns the lock's id. */
 async function lockState(): Promise<string> {
   const id = '1f9a3c21-7c0e-4a55-9d53-2b1c8f7e6a10';
   const info = JSON.stringify({ ID: id, Who: 'anna@ci-7', Created: '2026-01-01T03:00:00Z' });
@@ -77,7 +77,10 @@ function minutesAgo(minutes: number): string {
   return new Date(Date.now() - minutes * 60_000).toISOString().replace('Z', '000Z');
 }
 
-/** A Pod whose process lives but does nothing. Returns its entry in a lock, since some minutes ago. */
+/**
+ * Creates a Pod with a live session that makes no progress. Returns a function that builds its lock entry with a given
+ * age.
+ */
 async function hangingPod(
   name: string,
   owner?: string,
@@ -102,7 +105,7 @@ async function hangingPod(
     `v=1 session=${session} uid=${sessionUid} ttl=3600 mode=exclusive since=${minutesAgo(minutes)}${more}`;
 }
 
-/** @param annotations - `holder.PROCESS` or `queue.PROCESS`, and the entry */
+/** @param annotations - lock entries, keyed by `holder.PROCESS` or `queue.PROCESS` */
 async function writeLock(name: string, annotations: Readonly<Record<string, string>>) {
   const entries = Object.entries(annotations).map(([key, entry]) => {
     const [role = '', process = ''] = key.split('.');
@@ -118,7 +121,7 @@ async function writeLock(name: string, annotations: Readonly<Record<string, stri
   });
 }
 
-/** Locks by name: who holds each of them, and who waits for it, both for so many minutes. */
+/** Creates locks that each have one holder and one waiter, both `minutes` old. */
 async function contend(minutes: number, locks: Record<string, [string, string]>): Promise<void> {
   const entries = new Map<string, string>();
   for (const name of new Set(Object.values(locks).flat())) {
@@ -142,7 +145,7 @@ beforeAll(async () => {
 beforeEach(async () => {
   if (!BROWSER.isMet) return undefined;
   const context = await browser.newContext();
-  // The limit of the test counts.
+  // Rely on the test's timeout instead of Playwright's.
   context.setDefaultTimeout(0);
   page = await context.newPage();
   return () => {
@@ -166,7 +169,7 @@ needs(BROWSER).describe('the dashboard', () => {
     };
   });
 
-  it('drops the secret from the address, and keeps it from scripts', async () => {
+  it('removes the secret from the URL, and hides the cookie from scripts', async () => {
     expect(new URL(page.url()).search).toBe('');
     expect(await page.evaluate('document.cookie')).toBe('');
     const [cookie] = await page.context().cookies();
@@ -180,7 +183,7 @@ needs(BROWSER).describe('the dashboard', () => {
     expect(await page.title()).toBe('invoices · leasehold-dev as kubernetes-admin · leasehold');
     const flags = `-n default --kubeconfig ${folder('kubeconfig')} --context leasehold-dev`;
     await page.getByText(`kubectl logs billing ${flags}`).waitFor();
-    await page.getByRole('button', { name: 'Ask for the lock' }).click();
+    await page.getByRole('button', { name: 'Request release' }).click();
     const dialog = page.getByRole('dialog');
     await dialog.getByText('In leasehold-dev as kubernetes-admin').waitFor();
     const command = dialog.getByText(`leasehold release invoices --ask ${flags}`);
@@ -200,11 +203,11 @@ needs(BROWSER).describe('the dashboard', () => {
     await (await client('first')).lock('invoices').acquire();
     await page.goto(address.href);
     await open('invoices');
-    await page.getByRole('button', { name: 'Ask for the lock' }).click();
-    await page.getByRole('dialog').getByText('It decides itself.').waitFor();
+    await page.getByRole('button', { name: 'Request release' }).click();
+    await page.getByRole('dialog').getByText('The holder decides whether to release.').waitFor();
   });
 
-  it('opens a link from another site, but only in a browser that has had the secret', async () => {
+  it('opens a link from another site, but only in a browser that already has the cookie', async () => {
     await (await client('first')).lock('invoices').acquire();
     const link = `${new URL(dashboard.address).origin}/#/lock/default/invoices`;
     const body = `<a href="${link}">look</a>`;
@@ -223,7 +226,7 @@ needs(BROWSER).describe('the dashboard', () => {
     await page.getByText('Open the whole address that the dashboard printed').waitFor();
   });
 
-  it('serves more windows than a browser has connections, also after the first one closes', async () => {
+  it("serves more windows than the browser's connection limit, also after the first window closes", async () => {
     await (await client('first')).lock('before').acquire();
     let last = page;
     for (let windows = 1; windows < 7; windows += 1) {
@@ -238,43 +241,43 @@ needs(BROWSER).describe('the dashboard', () => {
     await last.getByRole('link', { name: 'after' }).waitFor();
   });
 
-  it('says that a namespace does not exist', async () => {
+  it('reports that a namespace does not exist', async () => {
     await using mistyped = await start(false, 'biling');
     await page.goto(mistyped.address);
     await page.getByText('Namespace biling does not exist.').waitFor();
     expect(await page.getByText('Nothing is stuck').count()).toBe(0);
   });
 
-  it('asks to log in again when the credentials expire, and offers no repair meanwhile', async () => {
+  it('prompts to log in again when the credentials expire, and disables repairs meanwhile', async () => {
     await writeLock('invoices', { 'holder.billing': (await hangingPod('billing'))(0) });
     await open('invoices');
     const { port } = server;
     await server.stop();
-    // A server with the same certificate and another key for tokens.
+    // Restart with the same certificate but another token key, which invalidates the credentials.
     server = await ApiServer.start({ port, state: { ...server.state(), tokenKey: 'other' } });
     await page.getByText('Log in again', { exact: true }).waitFor();
     await page.getByText('This page is out of date').waitFor();
-    expect(await page.getByRole('button', { name: 'Ask for the lock' }).isDisabled()).toBe(true);
+    expect(await page.getByRole('button', { name: 'Request release' }).isDisabled()).toBe(true);
   });
 
-  it('shows a lock while it is handed over, and who had it before', async () => {
+  it("shows a lock's handover live, and its previous holders in the timeline", async () => {
     const [first, second] = [await client('first'), await client('second')];
     const held = await first.lock('invoices').acquire();
     await open('invoices');
-    await page.getByText('Nobody waits.').waitFor();
+    await page.getByText('No waiters.').waitFor();
     const next = second.lock('invoices').acquire();
     await page.getByRole('heading', { name: 'Queue of 1' }).waitFor();
     await held.release();
     const timeline = page.locator('.spans li');
-    await timeline.filter({ hasText: 'second' }).filter({ hasText: 'has it now' }).waitFor();
+    await timeline.filter({ hasText: 'second' }).filter({ hasText: 'current holder' }).waitFor();
     await timeline.filter({ hasText: 'first' }).filter({ hasText: 'released' }).waitFor();
-    await page.getByText('The holder has changed. second has it now.').waitFor();
+    await page.getByText('The holder has changed. second holds it now.').waitFor();
     await (await next).release();
-    await page.getByText('Nobody uses it now').waitFor();
+    await page.getByText('This lock is not in use').waitFor();
     await timeline.filter({ hasText: 'second' }).filter({ hasText: 'released' }).waitFor();
   });
 
-  it('takes a lock after a dialog, but not from a holder that the user has not seen', async () => {
+  it('force-releases a lock after confirmation, unless the holder has changed since the dialog opened', async () => {
     const [first, second] = [await client('first'), await client('second')];
     const held = await first.lock('invoices').acquire();
     const next = second.lock('invoices').acquire();
@@ -289,10 +292,10 @@ needs(BROWSER).describe('the dashboard', () => {
     await dialog.getByRole('button', { name: 'Take by force' }).click();
     await dialog.getByText(/^Nothing was changed/).waitFor();
     await dialog.getByRole('button', { name: 'Close' }).click();
-    await page.getByText('Nobody waits.').waitFor();
+    await page.getByText('No waiters.').waitFor();
     const last = first.lock('invoices').acquire();
     await take.click();
-    await dialog.getByText('The same in a terminal').click();
+    await dialog.getByText('Equivalent command').click();
     await dialog.getByText(/^leasehold release invoices --force --attempt /).waitFor();
     expect(taken.valid).toBe(true);
     await dialog.getByRole('button', { name: 'Take by force' }).click();
@@ -300,28 +303,28 @@ needs(BROWSER).describe('the dashboard', () => {
     expect((await last).fence).toBeGreaterThan(taken.fence);
   });
 
-  it('offers to delete the Pod of a holder that does not release the lock when asked', async () => {
+  it('offers to delete the Pod of a holder that ignores a release request', async () => {
     const entry = await hangingPod('billing');
     await writeLock('invoices', { 'holder.billing': entry(0) });
     await open('invoices');
-    await page.getByRole('button', { name: 'Ask for the lock' }).click();
+    await page.getByRole('button', { name: 'Request release' }).click();
     const dialog = page.getByRole('dialog');
     await dialog.getByRole('textbox').fill('a deployment waits');
     await dialog.getByText("--reason 'a deployment waits'").waitFor({ state: 'attached' });
-    await dialog.getByRole('button', { name: 'Ask for the lock' }).click();
-    await dialog.getByText('billing has been asked, and still has it.').waitFor();
+    await dialog.getByRole('button', { name: 'Request release' }).click();
+    await dialog.getByText('Release requested, but billing still holds the lock.').waitFor();
     expect(await dialog.getByText('Done').count()).toBe(0);
     await dialog.getByRole('button', { name: 'Delete the Pod' }).click();
-    await dialog.getByText('Nothing starts another Pod in its place.').waitFor();
+    await dialog.getByText('No controller will replace this Pod.').waitFor();
     await dialog.getByRole('button', { name: 'Delete the Pod' }).click();
-    await dialog.getByText('billing is ending, and still has lock invoices.').waitFor();
+    await dialog.getByText('billing is terminating, and still holds lock invoices.').waitFor();
     await send('DELETE', `${LEASES}/invoices`);
     await dialog.getByText('lock invoices was released.').waitFor();
     await dialog.getByRole('button', { name: 'Close' }).click();
-    await page.locator('.spans li').getByText('its Pod was deleted here').waitFor();
+    await page.locator('.spans li').getByText('its Pod was deleted from this dashboard').waitFor();
   });
 
-  it('warns of an edited entry only as long as its probable holder may work', async () => {
+  it('warns about removing an unreadable entry only while its probable holder may be alive', async () => {
     await writeLock('rebuild', { 'holder.billing': 'sesion=billing' });
     await open('rebuild');
     const dialog = page.getByRole('dialog');
@@ -329,7 +332,7 @@ needs(BROWSER).describe('the dashboard', () => {
     await remove.click();
     await dialog.getByText(/^Its session is gone/).waitFor();
     await hangingPod('billing');
-    await page.getByText('renews, so it lives').waitFor();
+    await page.getByText('alive and renewing').waitFor();
     await dialog.getByRole('button', { name: 'Remove the entry' }).click();
     await dialog.getByText(/^Nothing was changed/).waitFor();
     await dialog.getByRole('button', { name: 'Close' }).click();
@@ -337,11 +340,11 @@ needs(BROWSER).describe('the dashboard', () => {
     await dialog.getByText('probably billing').waitFor();
     await dialog.getByText('Two processes may work at once.').waitFor();
     await dialog.getByRole('button', { name: 'Delete the Pod' }).click();
-    await dialog.getByText('Its program is told to end.').waitFor();
+    await dialog.getByText('The Pod is terminated gracefully.').waitFor();
     await dialog.getByRole('button', { name: 'Delete the Pod' }).click();
     await dialog.getByText('Done', { exact: true }).waitFor();
     await dialog.getByRole('button', { name: 'Close' }).click();
-    await page.getByText('renews, so it lives').waitFor({ state: 'detached' });
+    await page.getByText('alive and renewing').waitFor({ state: 'detached' });
     await remove.click();
     await dialog.getByText(/^Pod billing is gone\.|^Its session is gone/).waitFor();
     expect(await dialog.getByText('Two processes may work at once.').count()).toBe(0);
@@ -356,14 +359,14 @@ needs(BROWSER).describe('the dashboard', () => {
     await writeLock('y', { 'holder.stock': stock(9), 'queue.orders': orders(2, ' seen=1') });
     await page.getByRole('button', { name: 'Delete one Pod' }).click();
     const dialog = page.getByRole('dialog');
-    await dialog.getByText('ReplicaSet orders-7f starts another Pod in its place.').waitFor();
+    await dialog.getByText('ReplicaSet orders-7f will create a replacement Pod.').waitFor();
     await dialog.getByRole('radio', { name: /^stock/ }).click();
-    await dialog.getByText('Nothing starts another Pod in its place.').waitFor();
+    await dialog.getByText('No controller will replace this Pod.').waitFor();
     await dialog.getByRole('button', { name: 'Delete this Pod' }).click();
-    await dialog.getByText('stock is ending, and still has lock y.').waitFor();
+    await dialog.getByText('stock is terminating, and still holds lock y.').waitFor();
   });
 
-  it('shows names and metadata of strangers as text', async () => {
+  it('escapes HTML in lock names and metadata', async () => {
     const name = '<img src=x onerror=document.title="run">';
     const lock = (await client('first')).lock(name);
     await lock.acquire({ metadata: { by: name } });
@@ -373,7 +376,7 @@ needs(BROWSER).describe('the dashboard', () => {
     expect(await page.title()).not.toBe('run');
   });
 
-  it('finds a lock that a lock server has, and shows its holder and queue', async () => {
+  it('finds a lock on a lock server, and shows its holder and queue', async () => {
     const [first, second] = [await client('first'), await client('second')];
     const held = await first.server('orders').lock('order-17').acquire();
     const next = second.server('orders').lock('order-17').acquire();
@@ -382,25 +385,25 @@ needs(BROWSER).describe('the dashboard', () => {
     await page.getByRole('heading', { name: 'Queue of 1' }).waitFor();
     await held.release();
     await next;
-    await page.getByText('Nobody waits.').waitFor();
+    await page.getByText('No waiters.').waitFor();
     await open('orders');
     await page.getByRole('heading', { name: 'Locks: 1' }).waitFor();
     await page.getByRole('link', { name: 'order-17' }).waitFor();
   });
 
-  it('tells how to unlock a state that a run of Terraform has left locked', async () => {
+  it('shows the command that unlocks a stale Terraform state lock', async () => {
     const id = await lockState();
     await page.getByText(/^anna@ci-7 locked it/).waitFor();
     await open('tfstate-default-network');
     await page.getByText(`terraform force-unlock ${id}`).waitFor();
   });
 
-  it('names a lock with a queue, although nothing is stuck yet', async () => {
+  it('mentions a lock with a slow waiter before it counts as stuck', async () => {
     await contend(0.4, { invoices: ['first', 'second'] });
-    await page.getByText(/^Nothing is stuck\. invoices: 1 waits, for [2-5]\ds\./).waitFor();
+    await page.getByText(/^Nothing is stuck\. invoices: 1 waiting for [2-5]\ds\./).waitFor();
   });
 
-  it('names all locks of a deadlock, and shows each of them as that in the list', async () => {
+  it('names all locks of a deadlock, and marks each as deadlocked in the list', async () => {
     await contend(0.8, { warehouse: ['first', 'second'], orders: ['second', 'first'] });
     const trouble = page.locator('.troubles li');
     await trouble.getByRole('link', { name: 'orders', exact: true }).waitFor();
@@ -409,7 +412,7 @@ needs(BROWSER).describe('the dashboard', () => {
     expect(await page.locator('.state.bad').allInnerTexts()).toEqual(Array(3).fill('deadlock'));
   });
 
-  it('says that it reads until the Leases have arrived', async () => {
+  it('shows a loading message until the Leases have been listed', async () => {
     const { port } = server;
     await server.stop();
     const early = await start();
@@ -422,7 +425,7 @@ needs(BROWSER).describe('the dashboard', () => {
     await early[Symbol.asyncDispose]();
   });
 
-  it('counts what the search finds', async () => {
+  it('updates the counts to match the search', async () => {
     const first = await client('first');
     await Promise.all(['invoices', 'orders'].map((name) => first.lock(name).acquire()));
     await page.getByRole('button', { name: 'Locks 2' }).waitFor();
@@ -430,19 +433,22 @@ needs(BROWSER).describe('the dashboard', () => {
     await page.getByRole('button', { name: 'Locks 1' }).waitFor();
   });
 
-  it.for([3, 40])('keeps one of %i rows under the pointer when an alert comes', async (count) => {
-    const first = await client('first');
-    const names = Array.from({ length: count }, (_, number) => `order-${String(number + 10)}`);
-    await Promise.all(names.map((name) => first.lock(name).acquire()));
-    const row = page.getByRole('link', { name: 'order-12', exact: true });
-    await row.hover();
-    const before = await row.boundingBox();
-    await lockState();
-    await page.getByText(/^anna@ci-7 locked it/).waitFor();
-    const after = await row.boundingBox();
-    // Browsers scroll by whole pixels.
-    expect(Math.abs((after?.y ?? NaN) - (before?.y ?? NaN))).toBeLessThanOrEqual(1);
-  });
+  it.for([3, 40])(
+    'keeps the hovered row in place when a problem appears above a list of %i rows',
+    async (count) => {
+      const first = await client('first');
+      const names = Array.from({ length: count }, (_, number) => `order-${String(number + 10)}`);
+      await Promise.all(names.map((name) => first.lock(name).acquire()));
+      const row = page.getByRole('link', { name: 'order-12', exact: true });
+      await row.hover();
+      const before = await row.boundingBox();
+      await lockState();
+      await page.getByText(/^anna@ci-7 locked it/).waitFor();
+      const after = await row.boundingBox();
+      // Browsers scroll by whole pixels.
+      expect(Math.abs((after?.y ?? NaN) - (before?.y ?? NaN))).toBeLessThanOrEqual(1);
+    },
+  );
 
   it('shows new locks again after a search has removed the row under the pointer', async () => {
     const first = await client('first');
@@ -458,7 +464,7 @@ needs(BROWSER).describe('the dashboard', () => {
     await page.getByRole('link', { name: 'new', exact: true }).waitFor();
   });
 
-  it('answers nobody without the cookie, and no other site', async () => {
+  it('rejects requests without the cookie, and requests from other sites', async () => {
     const { origin } = new URL(dashboard.address);
     const [own] = await page.context().cookies();
     const cookie = `${own?.name ?? ''}=${own?.value ?? ''}`;
@@ -492,7 +498,7 @@ needs(BROWSER).describe('the dashboard', () => {
     expect((await ask('/', link)).body).not.toContain(own?.value);
   });
 
-  it('has no buttons that change something if it may only read', async () => {
+  it('offers and accepts no repairs in read-only mode', async () => {
     await (await client('first')).lock('invoices').acquire();
     const reader = await start(true);
     await page.goto(reader.address);
@@ -504,7 +510,7 @@ needs(BROWSER).describe('the dashboard', () => {
     await reader[Symbol.asyncDispose]();
   });
 
-  it('says so when the API server is lost, and catches up', async () => {
+  it('reports an API server outage, and catches up afterwards', async () => {
     const { port } = server;
     await (await client('first')).lock('before').acquire();
     await page.getByRole('link', { name: 'before' }).waitFor();
@@ -521,7 +527,7 @@ needs(BROWSER).describe('the dashboard', () => {
 });
 
 needs(BROWSER).test(
-  'the page of the demo shows that the late write of a frozen worker is refused',
+  'the demo page shows that the late write of a frozen worker is rejected',
   async () => {
     const ending = new AbortController();
     const started = Promise.withResolvers<string>();
@@ -544,7 +550,7 @@ needs(BROWSER).test(
     });
     await page.goto(await started.promise);
 
-    // From the first button on, the demo strikes nobody by itself.
+    // After the first button click, the demo stops injecting faults itself.
     await page
       .getByRole('button', { name: /^Kill lock-server/ })
       .first()
@@ -562,7 +568,7 @@ needs(BROWSER).test(
     const name = await frozen.locator('b').textContent();
     const token = (await frozen.locator('small').textContent())?.replace('old ', '');
     await cards.getByText('has the lock', { exact: true }).waitFor();
-    await frozen.getByRole('button', { name: 'Go on' }).click();
+    await frozen.getByRole('button', { name: 'Resume' }).click();
     const refusal = `Late write of ${String(name)} with ${String(token)} refused: the account has accepted token`;
     await page.getByText(refusal).waitFor();
 

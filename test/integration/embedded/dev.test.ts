@@ -20,7 +20,7 @@ async function kubeconfigOf(program: Program): Promise<string> {
 }
 
 describe('leasehold dev', () => {
-  it('runs until a signal, and leaves nothing behind', async () => {
+  it('runs until it receives a signal, and then removes its kubeconfig', async () => {
     const program = dev();
     const kubeconfig = await kubeconfigOf(program);
     expect((await stat(kubeconfig)).mode & 0o777).toBe(0o600);
@@ -32,7 +32,7 @@ describe('leasehold dev', () => {
     await expect(stat(kubeconfig)).rejects.toMatchObject({ code: 'ENOENT' });
   });
 
-  it('shows its locks in the browser, and tells so in a comment for the shell', async () => {
+  it('serves a dashboard and prints its URL as a shell comment, unless --no-dashboard is set', async () => {
     const program = dev();
     const kubeconfig = await kubeconfigOf(program);
     const [, address = ''] = await program.printed(/^# In the browser: (\S+)$/m);
@@ -53,7 +53,7 @@ describe('leasehold dev', () => {
     expect((await quiet.end()).output).not.toContain('http://');
   });
 
-  it('keeps its state in a file, and its versions grow on', async () => {
+  it('persists its state in a file, so that fencing tokens keep growing after a restart', async () => {
     const state = directory('state.json');
     const kubeconfig = directory('kubeconfig');
     const fences: bigint[] = [];
@@ -73,7 +73,7 @@ describe('leasehold dev', () => {
     expect(servedFences[1]).toBeGreaterThan(servedFences[0] ?? 0n);
   });
 
-  it('raises the version of a state to --initial-resource-version, and continues there after a restart', async () => {
+  it('raises the resource version of a saved state to --initial-resource-version, and continues from there after a restart', async () => {
     const fences: bigint[] = [];
     for (const flags of [[], ['--initial-resource-version', String(LARGE_VERSION)], []]) {
       const program = dev('--no-dashboard', '--state', directory('large.json'), ...flags);
@@ -95,7 +95,7 @@ describe('leasehold dev', () => {
     expect(errors).toContain('--initial-resource-version must be an integer from 1 to');
   });
 
-  it('says in one line that the port is taken', async () => {
+  it('prints a one-line error if the port is in use', async () => {
     const other = createServer();
     await new Promise<void>((resolve) => other.listen(0, '127.0.0.1', resolve));
     const { port } = other.address() as AddressInfo;
@@ -105,7 +105,7 @@ describe('leasehold dev', () => {
     expect(errors).toMatch(/^leasehold: port \d+ is taken .*\n$/);
   });
 
-  it("overwrites nobody's kubeconfig, and reads no state of others", async () => {
+  it('refuses to overwrite a kubeconfig or load a state file that it did not create', async () => {
     const file = directory('own.yaml');
     await writeFile(file, 'apiVersion: v1\nkind: Config\n');
     expect((await dev('--kubeconfig', file).finished).code).toBe(74);
@@ -113,7 +113,7 @@ describe('leasehold dev', () => {
     expect(await readFile(file, 'utf8')).toBe('apiVersion: v1\nkind: Config\n');
   });
 
-  it('logs requests when asked to', async () => {
+  it('logs requests with --verbose', async () => {
     const program = dev('--verbose');
     const kubeconfig = await kubeconfigOf(program);
     const leasehold = await connect({ kubeconfig, ttl: LONG_TTL });

@@ -17,7 +17,7 @@ interface Application {
 
 interface Fixture {
   readonly server: () => ApiServer;
-  /** Starts `ending.ts`, and resolves once it works and waits for a second lock. */
+  /** Starts `ending.ts`, and resolves once it holds one lock and waits for another. */
   readonly working: (option: string, start?: (words: string[]) => Program) => Promise<Application>;
 }
 

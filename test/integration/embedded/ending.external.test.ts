@@ -5,10 +5,10 @@ import { useEndingFixture } from './ending-fixture.ts';
 
 const { working } = useEndingFixture();
 
-needs(TERMINAL).describe('in a terminal', () => {
+needs(TERMINAL).describe('an application with releaseOnSignals in a terminal', () => {
   const inTerminal = (words: string[]): Program => Program.spawnInTerminal(words, {});
 
-  it('Ctrl-C releases', async () => {
+  it('releases all locks on Ctrl-C', async () => {
     const { program, left } = await working('releaseOnSignals', inTerminal);
     program.write('\u0003');
     expect(await program.finished).toMatchObject({ code: 130 });
@@ -16,10 +16,10 @@ needs(TERMINAL).describe('in a terminal', () => {
     expect(left()).toEqual([]);
   });
 
-  it('a second one ends it at once', async () => {
+  it('exits immediately on a second Ctrl-C', async () => {
     const forAnHour = (words: string[]): Program => inTerminal([...words, '3600000']);
     const { program, left } = await working('releaseOnSignals', forAnHour);
-    // For a moment it may be the first one, told twice.
+    // Keep pressing: a Ctrl-C right after the first is ignored as a duplicate.
     const typing = setInterval(() => program.write('\u0003'), 110);
     expect(await program.finished).toMatchObject({ code: 130 });
     clearInterval(typing);
@@ -27,7 +27,7 @@ needs(TERMINAL).describe('in a terminal', () => {
     expect(left()).not.toEqual([]);
   });
 
-  it('its end releases, although the application still writes to it', async () => {
+  it('releases all locks when the terminal closes, although it still writes to the terminal', async () => {
     const { program, left } = await working('releaseOnSignals', inTerminal);
     program.child.kill('SIGKILL');
     await eventually('the release of everything', () => left().length === 0);

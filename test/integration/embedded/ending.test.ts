@@ -6,7 +6,7 @@ import { useEndingFixture } from './ending-fixture.ts';
 
 const { server, working } = useEndingFixture();
 
-it('a heartbeat that nobody needs ends after `restAfter`', async () => {
+it('an idle session is deleted after `restAfter`', async () => {
   const sessions = (identity: string): unknown[] =>
     server()
       .handler.store.list('leases')
@@ -22,20 +22,23 @@ it('a heartbeat that nobody needs ends after `restAfter`', async () => {
   expect(sessions('never')).toHaveLength(1);
 });
 
-describe('an application that catches nothing', () => {
+describe('an application without error handling', () => {
   it.each([
     ['SIGTERM', 'releaseOnSigterm'],
     ['SIGTERM', 'releaseOnSignals'],
     ['SIGINT', 'releaseOnSignals'],
     ['SIGHUP', 'releaseOnSignals'],
-  ] as const)('leaves nothing behind when it ends by %s, with %s', async (signal, option) => {
-    const { program, left } = await working(option);
-    expect(await program.end(signal)).toMatchObject({ code: null, signal, errors: '' });
-    expect(program.output).toMatch(/stops\nstopped\n$/);
-    expect(left()).toEqual([]);
-  });
+  ] as const)(
+    'leaves no Leases behind when it is terminated by %s, with %s',
+    async (signal, option) => {
+      const { program, left } = await working(option);
+      expect(await program.end(signal)).toMatchObject({ code: null, signal, errors: '' });
+      expect(program.output).toMatch(/stops\nstopped\n$/);
+      expect(left()).toEqual([]);
+    },
+  );
 
-  it('ends by Ctrl-C as without us where it is to release on SIGTERM alone', async () => {
+  it("keeps Node's default SIGINT behaviour if only releaseOnSigterm is set", async () => {
     const { program, left } = await working('releaseOnSigterm');
     expect(await program.end('SIGINT')).toMatchObject({ code: null, signal: 'SIGINT' });
     expect(left()).toContain('busy');

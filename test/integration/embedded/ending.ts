@@ -1,6 +1,6 @@
 /**
- * An application that ends by a signal, with nothing that catches what it is told then. It has two clients: one
- * works under a lock, and takes its time to end; the other waits for everything that somebody else has.
+ * An application that is terminated by a signal, and catches none of the resulting errors. It has two clients: one
+ * works under a lock and is slow to stop; the other waits for a lock, a latch and an election that are unavailable.
  */
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -25,20 +25,23 @@ beforeAll(async () => {
   };
 });
 
-// By its context an application finds the trace to which a span belongs.
+// Applications use the async context to find the trace to which a span belongs.
 it.for([
   ['a lock', () => leasehold.lock('a').acquire()],
-  ['a lock to read by', () => leasehold.readWriteLock('b').read.acquire()],
+  ['a read lock', () => leasehold.readWriteLock('b').read.acquire()],
   ['a permit', () => leasehold.semaphore('c', { permits: 1 }).acquire()],
-] as const)('tells whoever waited for %s of it in its own context', async ([, acquire]) => {
-  told.length = 0;
-  const callers = ['first', 'second', 'third'];
-  const use = async (): Promise<void> => {
-    const held: Held = await acquire();
-    await held.release();
-  };
-  await Promise.all(callers.map((name) => caller.run(name, use)));
-  expect(told.toSorted()).toEqual(
-    ['acquired', 'released'].flatMap((type) => callers.map((name) => `${type} ${name}`)),
-  );
-});
+] as const)(
+  'emits the events for %s in the async context of the caller that waited for it',
+  async ([, acquire]) => {
+    told.length = 0;
+    const callers = ['first', 'second', 'third'];
+    const use = async (): Promise<void> => {
+      const held: Held = await acquire();
+      await held.release();
+    };
+    await Promise.all(callers.map((name) => caller.run(name, use)));
+    expect(told.toSorted()).toEqual(
+      ['acquired', 'released'].flatMap((type) => callers.map((name) => `${type} ${name}`)),
+    );
+  },
+);

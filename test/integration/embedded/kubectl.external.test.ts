@@ -37,7 +37,7 @@ async function field(name: string, path: string): Promise<string> {
   return kubectl.expect(`get lease ${name} -o jsonpath={${path}}`);
 }
 
-/** A PATH on which the program is, by its sources and under the name of a plugin. */
+/** Returns a PATH that has the CLI, run from source, as the plugin `kubectl-leasehold`. */
 async function pathWithPlugin(): Promise<string> {
   const link = directory('kubectl-leasehold.ts');
   await symlink(MAIN, link);
@@ -46,7 +46,7 @@ async function pathWithPlugin(): Promise<string> {
   return [directory(), process.env.PATH ?? ''].join(delimiter);
 }
 
-describe('kubectl', () => {
+describe('kubectl against the embedded API server', () => {
   it('creates, gets and describes a Lease', async () => {
     expect(await kubectl.expect('create -f -', lease('read'))).toContain('read created');
     expect(await kubectl.expect('get leases')).toMatch(
@@ -65,7 +65,7 @@ describe('kubectl', () => {
     );
   });
 
-  it('applies: creates, changes and removes what is left out', async () => {
+  it('apply creates a Lease, updates it and removes omitted fields', async () => {
     const apply = async (spec: object): Promise<string> =>
       kubectl.expect('apply -f -', lease('applied', spec));
     expect(await apply({ leaseDurationSeconds: 5, leaseTransitions: 1 })).toContain('created');
@@ -78,7 +78,7 @@ describe('kubectl', () => {
     expect(diff.output).toContain('leaseTransitions: 2');
   });
 
-  it('watches', async () => {
+  it('get --watch prints created and changed Leases', async () => {
     const watching = kubectl.start(['get', 'leases', '--watch']);
     await watching.printed(/^NAME/);
     await kubectl.expect('create -f -', lease('watched'));
@@ -88,7 +88,7 @@ describe('kubectl', () => {
     await watching.end();
   });
 
-  it('creates namespaces, and what is in them', async () => {
+  it('creates a namespace with objects in it, and deletes it', async () => {
     await kubectl.expect('create namespace shop');
     await kubectl.expect('create configmap settings -n shop --from-literal=a=b');
     await kubectl.expect('create serviceaccount clerk -n shop');
@@ -125,7 +125,7 @@ describe('kubectl', () => {
     expect(missing.errors).toContain('nothing');
   });
 
-  it('discovers what there is', async () => {
+  it('discovers the API resources, schemas and server version', async () => {
     const resources = await kubectl.expect('api-resources -o name');
     expect(resources.split('\n')).toContain('leases.coordination.k8s.io');
     expect(await kubectl.expect('explain lease.spec.holderIdentity')).toContain('<string>');
@@ -134,7 +134,7 @@ describe('kubectl', () => {
   });
 });
 
-describe('a kubeconfig means to kubectl what it means here', () => {
+describe('kubectl and leasehold interpret a kubeconfig the same way', () => {
   it.each(VARIANTS)('$name', async ({ file, expected, isRefusedByKubectl }) => {
     const path = directory('variant');
     await writeFile(path, file);
@@ -154,7 +154,7 @@ describe('a kubeconfig means to kubectl what it means here', () => {
     }).toEqual(expected);
   });
 
-  it('for an exec plugin too', async () => {
+  it('an exec plugin gets the same KUBERNETES_EXEC_INFO from both', async () => {
     const path = directory('plugin');
     const [info, credential] = [directory('info'), directory('credential')];
     const config = JSON.parse(server.kubeconfig()) as {

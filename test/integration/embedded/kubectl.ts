@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { Program, type Finished } from '../../../harness/process/program.ts';
 
-/** The real kubectl, for the server whose `kubeconfig` is in the directory. */
+/** Runs the real kubectl with the `kubeconfig` file in the given directory. */
 export class Kubectl {
   readonly #program: string;
   readonly #directory: string;
@@ -19,7 +19,7 @@ export class Kubectl {
     });
   }
 
-  /** @param input - for stdin, where a word is `-` */
+  /** @param input - sent to stdin as JSON, for `-f -` */
   run(
     words: readonly string[],
     input?: unknown,
@@ -30,7 +30,7 @@ export class Kubectl {
     return finished;
   }
 
-  /** What it printed; fails when kubectl does. */
+  /** Runs kubectl and returns its output. Throws if it fails. */
   async expect(words: string, input?: unknown): Promise<string> {
     const { code, output, errors } = await this.run(words.split(' '), input);
     if (code !== 0) throw new Error(`kubectl ${words}: ${errors}${output}`);

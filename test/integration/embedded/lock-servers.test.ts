@@ -8,7 +8,8 @@ import { LONG_TTL } from '../../../harness/util/durations.ts';
 let server: ApiServer;
 let leasehold: Leasehold;
 
-// A lock server renews its Leases until its API server stops: those of all tests would starve each other on a busy machine.
+// Use one API server per test. Lock servers run until their API server stops, and too many would starve each other on a
+// busy machine.
 beforeEach(async () => {
   server = await ApiServer.start({ lockServers: true });
   leasehold = await connectToServer(server, { identity: 'application', ttl: LONG_TTL });
@@ -18,7 +19,7 @@ beforeEach(async () => {
   };
 });
 
-/** Resolves when the only servers of this name are those whose processes have names that begin so. */
+/** Resolves when all servers of this service have process names that start with `prefix`. */
 async function servedOnlyBy(service: string, prefix: string): Promise<void> {
   for await (const { members } of leasehold.group(membersOf(service)).observe()) {
     if (members.length > 0 && members.every(({ session }) => session.startsWith(prefix))) return;
@@ -27,7 +28,7 @@ async function servedOnlyBy(service: string, prefix: string): Promise<void> {
 
 describe('an embedded API server with lock servers', () => {
   it.each(['orders', 'Any näme: / even this', 'n'.repeat(300)])(
-    'has one for each name that clients use: %s',
+    'starts a lock server for each name that clients use: %s',
     async (name) => {
       const lock = leasehold.server(name).lock('order-17');
       const first = await lock.run(({ fence }) => fence);
@@ -43,7 +44,7 @@ describe('an embedded API server with lock servers', () => {
     ]);
   });
 
-  it('leaves its locks to a server that somebody runs, and takes them back after it', async () => {
+  it('hands its locks over to an external lock server, and takes them back when that one stops', async () => {
     const held = await leasehold.server('own').lock('order-17').acquire();
     const own = await connectToServer(server, { identity: 'own-server', ttl: '30s' });
     const network = tlsNetwork({ port: 0, host: '127.0.0.1' });

@@ -18,8 +18,8 @@ import {
 } from '../../../harness/cluster/population.ts';
 
 /**
- * `npm run bench -- operator` measures the 150 that are promised of the built program. Tests run the sources, for which
- * Node's own compiler takes up to 40 more: 137 to 147 were measured here.
+ * The built program must stay below 150 MiB, which `npm run bench -- operator` checks. This test runs the sources, for
+ * which Node's TypeScript support takes up to 40 MiB more.
  */
 const MOST_MEBIBYTES = 170;
 /** As in the chart's Deployment: Node takes the second value from the Pod's memory limit. */
@@ -39,7 +39,7 @@ beforeEach(async () => {
 
 describe('leasehold operator', () => {
   needs({ description: 'the /proc of Linux', isMet: platform() === 'linux' }).test(
-    `knows ${String(SESSIONS)} sessions, ${String(LOCKS)} locks and ${String(PODS)} Pods in ${String(MOST_MEBIBYTES)} MiB, and reads no more than it must`,
+    `tracks ${String(SESSIONS)} sessions, ${String(LOCKS)} locks and ${String(PODS)} Pods within ${String(MOST_MEBIBYTES)} MiB, and sends no unnecessary requests`,
     async () => {
       populate(server.handler.store);
       const kubeconfig = directory('kubeconfig');
@@ -71,14 +71,14 @@ describe('leasehold operator', () => {
         store.list('leases').filter(({ metadata }) => metadata.name?.startsWith('lock-')).length;
       await eventually('the locks of that Pod to go', () => locks() === left);
       await eventually('the Events', () => store.list('events').length === 10);
-      // One list, a write for each session, a read and a write for each lock, and the Events; and a
-      // read and a list for elections of others. The rest is the operator's own election.
+      // Expect one list, a write per session, a read and a write per lock, the Events, and a read and a list for
+      // third-party elections. Requests for the operator's own election are not counted.
       const isOwn = (request: string): boolean => request.includes('leases/leasehold-operator');
       const needed = (): string[] => served.slice(before).filter((request) => !isOwn(request));
       const count = 1 + 5 + 2 * 10 + 10 + 2;
       await eventually('the requests', () => needed().length >= count);
       expect(needed()).toHaveLength(count);
-      // Watches are served when they end.
+      // Exclude watches: the server records them only when they end.
       const isOver = (request: string): boolean => !/[?&]watch=/.test(request);
       await eventually('a count of all requests, those of its election included', async () => {
         const counts = [
@@ -88,7 +88,7 @@ describe('leasehold operator', () => {
         ];
         const total = (rows: typeof counts): number => sum(rows.map(([, , some]) => Number(some)));
         const answered = total(counts.filter(([, code]) => code !== 'none'));
-        // A request without an answer may never have arrived.
+        // A request without a response may never have reached the server.
         const { length } = served.filter(isOver);
         return answered <= length && length <= total(counts);
       });

@@ -1,4 +1,4 @@
-/** A thread that is an embedded API server, and tells how to reach it. */
+/** A worker thread that runs an embedded API server, and posts its connection data to the parent. */
 import { parentPort } from 'node:worker_threads';
 import { ApiServer } from '../../../src/testing/index.ts';
 

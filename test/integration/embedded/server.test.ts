@@ -26,7 +26,7 @@ async function kubeconfigFor(name: string): Promise<{ token: string; kubeconfig:
 }
 
 describe('the library on the embedded API server', () => {
-  it('loses a lock when it loses its API server, and others go on', async () => {
+  it('loses a lock when its requests stall, and another client acquires it', async () => {
     const unlucky = await kubeconfigFor('unlucky');
     const lucky = await kubeconfigFor('lucky');
     const events: LeaseholdEvent[] = [];
@@ -47,7 +47,7 @@ describe('the library on the embedded API server', () => {
     await Promise.all([first.close(), second.close()]);
   });
 
-  it('goes on after a restart on the same port', async () => {
+  it('keeps its lock across an API server restart on the same port', async () => {
     const { kubeconfig } = await kubeconfigFor('patient');
     const client = await connect({ kubeconfig, ttl: LONG_TTL });
     const held = await client.lock('kept').acquire();
@@ -61,8 +61,8 @@ describe('the library on the embedded API server', () => {
   });
 });
 
-describe('interruptions', () => {
-  it('reset the connections of one token and of no other', async () => {
+describe('ApiServer.interrupt', () => {
+  it('resets only the connections of the given token', async () => {
     const token = server.token({ user: 'cut' });
     const cut = new ApiClient(server.url, server.ca, token);
     const other = new ApiClient(server.url, server.ca, server.adminToken);
@@ -75,7 +75,7 @@ describe('interruptions', () => {
     other.closeConnections();
   });
 
-  it('opens no watch for a client that has gone while its answer was held back', async () => {
+  it('opens no watch for a client that disconnected while its response was stalled', async () => {
     const gone = Promise.withResolvers<undefined>();
     await using own = await ApiServer.start({ onServed: () => gone.resolve(undefined) });
     const answer = own.handler.handle.bind(own.handler);

@@ -37,7 +37,7 @@ async function answer(asked: IncomingMessage): Promise<[status: number, body: ob
   return [404, { kind: 'Status', reason: 'NotFound', message: 'not found', code: 404 }];
 }
 
-/** @param asked - is told of each request, and refuses it if it returns true */
+/** @param onRequest - called for each request; if it returns true, the request gets a 403 */
 async function clusterWith(asked: (url: string) => boolean): Promise<Cluster> {
   const port = await listen(
     createServer((request, response) => {
@@ -54,13 +54,13 @@ async function clusterWith(asked: (url: string) => boolean): Promise<Cluster> {
     }),
   );
   const system = systemClock();
-  // Nobody has to wait until something is tried again.
+  // Run all timers immediately, so that retries do not slow down the test.
   const clock = { ...system, schedule: (_: number, task: () => void) => system.schedule(0, task) };
   const access = { source: 'a test' } as never;
   return { access, transport: transportTo(port), namespace: 'default', clock };
 }
 
-/** Asks as the page does. */
+/** Returns a function that sends requests with the page's cookie. */
 async function pageAt(
   address: string,
 ): Promise<(path: string, body?: string) => Promise<Response>> {
@@ -77,7 +77,7 @@ async function firstMessage({ body }: Response): Promise<Message> {
   return JSON.parse(line.replace('data: ', '')) as Message;
 }
 
-it('shows what the user may read, and names the role for what the user may not do', async () => {
+it('the dashboard falls back to the readable namespace, and names the role that a forbidden action needs', async () => {
   const dashboard = await serveDashboard(await clusterWith(() => false));
   onTestFinished(() => dashboard[Symbol.asyncDispose]());
   const { port, host } = new URL(dashboard.address);
@@ -95,7 +95,7 @@ it('shows what the user may read, and names the role for what the user may not d
   ]);
 });
 
-it('asks the API server nothing before the page does, and then until it answers', async () => {
+it('the dashboard sends no API request until a page connects, and then retries until it succeeds', async () => {
   let refusals = 3;
   const asked = vi.fn(() => (refusals -= 1) >= 0);
   const press = vi.fn(() => ({}));

@@ -14,7 +14,7 @@ import { Host } from '../../../src/testing/virtual/host.ts';
 import { VirtualTime } from '../../../src/testing/virtual/time.ts';
 import { AT, entry, lease, lock, look, session as sessionLease } from './leases.ts';
 
-/** The Leases of a lock server, one process of which has all parts. */
+/** The Leases of a lock server with one process that owns all partitions. */
 function serving(name: string): Lease[] {
   const session = `${name}-0-0a`;
   const { service, shards } = serviceNames(name);
@@ -31,13 +31,13 @@ function serving(name: string): Lease[] {
   ];
 }
 
-describe('the Pods of a lock server', () => {
+describe('the Pod status of a lock server', () => {
   const pod = (name: string, status: NonNullable<Pod['status']>): Pod => ({
     metadata: { name },
     status,
   });
 
-  it('tell how many are expected, why the last one ended, and why one does not start', () => {
+  it('has the desired replicas, the last termination, and the reason why a Pod does not start', () => {
     const killed = { reason: 'OOMKilled', exitCode: 137, finishedAt: '2026-01-01T12:00:00Z' };
     const earlier = { reason: 'Error', exitCode: 1, finishedAt: '2026-01-01T11:00:00Z' };
     const pods = [
@@ -58,13 +58,13 @@ describe('the Pods of a lock server', () => {
     });
   });
 
-  it('tell nothing if they cannot be read, or start as they should', () => {
+  it('is empty if the Deployment cannot be read and the Pods start normally', () => {
     const waiting = { reason: 'ContainerCreating' };
     const starting = pod('orders-a', { containerStatuses: [{ state: { waiting } }] });
     expect(podsIn([], [starting])).toEqual({ expected: null, ended: null, stuck: null });
   });
 
-  it('are in its row, and in what needs attention', () => {
+  it("appears in the server's row and in the problem list", () => {
     const snapshot = look(...serving('orders'));
     const key = keyOf({ kind: 'server', namespace: 'ns', lease: 'orders.server' });
     const stuck = { pod: 'orders-c', why: 'ImagePullBackOff' };
@@ -77,13 +77,13 @@ describe('the Pods of a lock server', () => {
     expect(troublesIn(snapshot, known)).toMatchObject([
       {
         sentence:
-          '1 of 3 servers runs. If it ends, locks wait for the next one. Pod orders-c does not start: ImagePullBackOff.',
+          '1 of 3 servers is running. If it stops, locks are unavailable until another server starts. Pod orders-c does not start: ImagePullBackOff.',
       },
     ]);
   });
 });
 
-describe('a lock of a lock server', () => {
+describe('a lock on a lock server', () => {
   const held = { session: 'ship-0-0b', id: 7, mode: 'exclusive', weight: 1, of: 1 };
   const told = {
     lock: 'order-17',
@@ -94,7 +94,7 @@ describe('a lock of a lock server', () => {
     waiting: 250,
   };
 
-  /** Lock servers of which only `orders` answers, in virtual time. */
+  /** Sets up two lock servers in virtual time, of which only `orders` responds. */
   function world() {
     const asked: Question[] = [];
     const time = new VirtualTime();
@@ -121,7 +121,7 @@ describe('a lock of a lock server', () => {
     return { servers, asked, state, time };
   }
 
-  it('is found by its name, also if another server does not answer', async () => {
+  it('is found by name, even if another server is unreachable', async () => {
     const { rows, problems } = await world().servers.find(['order-17', 'timeout']);
     expect(rows).toMatchObject([
       { kind: 'served', name: 'order-17', lease: 'orders/order-17', waiting: 250 },
@@ -139,11 +139,11 @@ describe('a lock of a lock server', () => {
     expect(await page('order-18')).toEqual({ served: {} });
     expect(await page('order-17', 'users')).toMatchObject({ served: { problem: 'users is away' } });
     expect(await page('order-17', 'none')).toMatchObject({
-      served: { problem: 'no server of none runs' },
+      served: { problem: 'lock server none is not running' },
     });
   });
 
-  it('is asked for once a second, however many look, by connections that end when nobody does', async () => {
+  it('is queried at most once a second for all pages, over a connection that closes when idle', async () => {
     const { servers, asked, state, time } = world();
     const look = () => servers.page(servedSubject('ns', 'orders', 'order-17'));
     await Promise.all([look(), look()]);

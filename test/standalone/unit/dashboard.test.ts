@@ -36,13 +36,13 @@ import {
 
 const MINUTE = 60;
 
-/** The session of a Pod, which has renewed it a second ago. */
+/** Builds the session Lease of a Pod, last renewed `secondsAgo`. */
 function session(pod: string, secondsAgo = 1): Lease {
   const ownerReferences = [{ apiVersion: 'v1', kind: 'Pod', name: pod, uid: pod }];
   return sessionLease(`${pod}-0a`, secondsAgo, { ownerReferences });
 }
 
-/** Pods, and for how many seconds each has held the lock or waited for it. */
+/** Builds a lock's Lease. The holder and each waiter are given as a Pod name and an age in seconds. */
 function lock(name: string, holder: [string, number], ...queue: [string, number][]): Lease {
   const entryOf = ([pod, seconds]: [string, number], more = {}) =>
     entry(`${pod}-0a`, { since: ago(seconds), ...more });
@@ -71,7 +71,7 @@ function look(picture: Picture, at: number, ...leases: readonly Lease[]) {
   return { rows: picture.rows, troubles: picture.troubles };
 }
 
-describe('what needs attention', () => {
+describe("the dashboard's problem list", () => {
   const held = (minutes: number) =>
     troubles(
       session('a'),
@@ -80,7 +80,7 @@ describe('what needs attention', () => {
       lock('invoices', ['a', minutes * MINUTE], ['b', minutes * MINUTE], ['c', 10]),
     );
 
-  it('is a lock that a living process keeps from others: after a minute, and more after five', () => {
+  it('warns about a live holder that blocks others for a minute, and escalates after five minutes', () => {
     expect(held(0.9)).toEqual([]);
     expect(held(2)).toMatchObject([{ tone: 'warn', state: 'held long' }]);
     expect(held(12)).toMatchObject([
@@ -88,14 +88,14 @@ describe('what needs attention', () => {
         tone: 'bad',
         name: 'invoices',
         since: NOW - 12 * MINUTE * 1_000,
-        sentence: 'Held by Pod a, which is alive. 2 wait.',
+        sentence: 'Held by Pod a, which is alive. 2 waiting.',
         affected: 'Waiting: b, c',
         action: { repair: 'delete-pod', target: 'a' },
       },
     ]);
   });
 
-  it('is a paused job, with the runs that it has skipped', () => {
+  it('reports a paused job with the number of skipped runs', () => {
     const annotations = {
       'schedule.leasehold.dev/plan': '{"v":1,"cron":"0 * * * *","atMostMs":60000,"atLeastMs":0}',
       'schedule.leasehold.dev/paused': JSON.stringify({
@@ -117,7 +117,7 @@ describe('what needs attention', () => {
     ]);
   });
 
-  it('is a deadlock, with all of its Pods to choose from: who has waited for the shortest time first', () => {
+  it('reports a deadlock and offers its Pods for deletion, the most recent waiter first', () => {
     const found = troubles(
       session('orders'),
       session('stock'),
@@ -149,7 +149,7 @@ describe('what needs attention', () => {
     expect(JSON.stringify(found)).not.toMatch(/restart/i);
   });
 
-  it('is a leader that was replaced as it did not renew, for ten minutes', () => {
+  it('reports for ten minutes that a leader was replaced because it stopped renewing', () => {
     const election = (seconds: number): Lease => {
       const last = { v: 1, term: 3, leader: 'ingest-0', ended: ago(seconds), reason: 'silent' };
       const annotations = { 'leasehold.dev/last-term': JSON.stringify(last) };
@@ -163,7 +163,7 @@ describe('what needs attention', () => {
     expect(troubles(election(700))).toEqual([]);
   });
 
-  it('is a lock that somebody has edited, with who it was', () => {
+  it('reports an unreadable lock entry and the field manager that wrote it', () => {
     const fieldsV1 = { 'f:metadata': { 'f:annotations': { 'f:holder.leasehold.dev/0a-1': {} } } };
     const edited = lockLease('rebuild', { 'holder/0a-1': 'sesion=a' });
     edited.metadata.managedFields = [{ manager: 'kubectl-edit', time: ago(540), fieldsV1 }];
@@ -176,19 +176,20 @@ describe('what needs attention', () => {
         tone: 'bad',
         state: 'blocked',
         since: at,
-        sentence: 'Its entry was edited by kubectl-edit and cannot be read. Nobody gets the lock.',
+        sentence:
+          'Its entry was edited by kubectl-edit and cannot be read. The lock cannot be acquired.',
         action: { repair: 'take', target: 'rebuild', attempt: '0a-1' },
       },
     ]);
   });
 
-  it('stays for a minute when it is mended, with who has the lock now', () => {
+  it("keeps a resolved problem for a minute, and shows the lock's current holder", () => {
     const picture = new Picture();
     const troublesAt = (at: number, ...leases: Lease[]) =>
       look(picture, at, session('a'), session('b'), ...leases).troubles;
     const stuck = lock('x', ['a', 700], ['b', 600]);
     expect(troublesAt(NOW, stuck)).toMatchObject([{ state: 'held long' }]);
-    const mended = { state: 'mended', tone: 'good', sentence: 'b has it.' };
+    const mended = { state: 'resolved', tone: 'good', sentence: 'b holds it.' };
     expect(troublesAt(NOW + 1_000, lock('x', ['b', 0]))).toMatchObject([mended]);
     expect(troublesAt(NOW + 10_000, lock('x', ['b', 0]))).toMatchObject([mended]);
     const free = { ...mended, since: NOW + 1_000, sentence: 'It is free.' };
@@ -197,7 +198,7 @@ describe('what needs attention', () => {
   });
 });
 
-it('a lock that was released stays in the list for a minute, and in searches', () => {
+it('a released lock stays in the list for a minute, and remains searchable afterwards', () => {
   const picture = new Picture();
   const draw = (at: number, ...leases: Lease[]) => picture.draw(snapshotOf(leases, at)).rows;
   expect(draw(NOW, lock('x', ['a', 10]))).toMatchObject([{ name: 'x' }]);
@@ -210,7 +211,7 @@ it('a lock that was released stays in the list for a minute, and in searches', (
   expect(again).not.toHaveProperty('isPast');
 });
 
-it('the row of a lock is made again only if it may look different', () => {
+it("a lock's row is cached until its Lease or the state of its sessions changes", () => {
   const known = new WeakMap<Facts, Row>();
   const held = factsOf(lock('x', ['a', 10], ['b', 5]));
   const [a, b] = [factsOf(session('a')), factsOf(session('b'))];
@@ -224,7 +225,7 @@ it('the row of a lock is made again only if it may look different', () => {
   expect(rowIn(NOW, factsOf(lock('x', ['b', 1])), a, b)).toMatchObject({ who: 'b' });
 });
 
-describe('the dialog before an edited entry is removed', () => {
+describe('the dialog for removing an unreadable entry', () => {
   const edited = lockLease('rebuild', { 'holder/0a-1': 'sesion=a' });
   const ask = (status: number, ...sessions: Lease[]) => {
     const request = () =>
@@ -236,7 +237,7 @@ describe('the dialog before an edited entry is removed', () => {
     return outlookOf(action, snapshotOf([edited, ...sessions]), transport);
   };
 
-  it('warns that two processes may work as long as the probable holder may live', async () => {
+  it('warns that two processes may work at once while the probable holder may be alive', async () => {
     const alive = {
       risk: { tone: 'bad' },
       first: { repair: 'delete-pod', target: 'a' },
@@ -249,7 +250,7 @@ describe('the dialog before an edited entry is removed', () => {
     expect(await ask(403, session('a'))).toMatchObject(alive);
   });
 
-  it('is calm if that has ended', async () => {
+  it('shows no warning if the probable holder has exited or stopped renewing', async () => {
     const calm = (text: string) => ({ risk: { tone: 'quiet', text }, first: undefined });
     expect(await ask(404, session('a'))).toMatchObject(calm('Pod a is gone.'));
     const silent =
@@ -260,7 +261,7 @@ describe('the dialog before an edited entry is removed', () => {
 });
 
 describe('the timeline', () => {
-  it('tells that a Pod was deleted by this program', () => {
+  it('attributes a release to a Pod deletion made from the dashboard', () => {
     const history = new History();
     const release = { kind: 'Change', type: 'released', namespace: 'ns', lease: 'x' };
     const change = { ...release, session: 'a-0a', time: ago(0), reason: null } as Change;
@@ -269,10 +270,10 @@ describe('the timeline', () => {
     history.add(change);
     history.add({ ...change, session: 'b-0a' });
     const reasons = history.of(release).map(({ reason }) => reason);
-    expect(reasons).toEqual([null, 'its Pod was deleted here', null]);
+    expect(reasons).toEqual([null, 'its Pod was deleted from this dashboard', null]);
   });
 
-  it('tells who held a lock, who lost it, and who has it', () => {
+  it('shows the current holder, and the previous holder that lost the lock', () => {
     const changes: Change[] = [];
     let time = NOW;
     const clock = { now: () => time, wall: () => time, schedule: () => () => undefined };
@@ -294,7 +295,7 @@ describe('the timeline', () => {
     ]);
   });
 
-  it('is drawn to scale, and its shortest spans can be seen', () => {
+  it('is drawn to scale, with a minimum width for short spans', () => {
     const span = (since: number, until: number | null): Span => {
       return { who: 'a', since, until, ending: '', tone: 'good', waitedSeconds: null };
     };
@@ -324,7 +325,7 @@ describe('the list', () => {
   });
   const mapOf = (...all: Row[]) => new Map(all.map((one) => [keyOf(one), one]));
 
-  it('is searched by names, hashed names, Pods, sessions and whole log lines', () => {
+  it('can be searched by name, hashed name, Pod, session or a whole log line', () => {
     const wanted = row('orders/17', { lease: 'orders-17-0d2162c13cf8cad7' });
     const finds = (query: string) =>
       [wanted, row('17', { words: '', who: '' })].filter(matcherOf(query));
@@ -337,7 +338,7 @@ describe('the list', () => {
     expect(finds('nothing')).toEqual([]);
   });
 
-  it('knows the locks with a queue that does not move: the longest wait first', () => {
+  it('finds the locks with slow waiters, longest wait first', () => {
     const leases = [
       session('a'),
       session('b'),
@@ -351,7 +352,7 @@ describe('the list', () => {
     expect(slowest(all, NOW).map(({ name }) => name)).toEqual(['longer', 'long']);
   });
 
-  it('takes changes, and keeps its rows in place under the pointer', () => {
+  it('applies updates, and keeps its rows in place under the pointer', () => {
     const before = mapOf(row('a'), row('b'), row('c'));
     const news: News = {
       at: NOW,
@@ -372,7 +373,7 @@ describe('the list', () => {
     expect(changed(after, { ...news, rows: [], gone: [] })).toBe(after);
   });
 
-  it('keeps the lines of what needs attention in place, and adds new ones below', () => {
+  it('keeps existing problems in place, and appends new ones', () => {
     const line = (id: string, text = '') => ({ id, text });
     const latest = [line('new'), line('b', 'changed')];
     expect(inPlace([line('a'), line('b')], latest)).toEqual([
@@ -382,14 +383,14 @@ describe('the list', () => {
     ]);
   });
 
-  it('draws only what can be seen', () => {
+  it('renders only the rows near the viewport', () => {
     expect(visible(10_000, 40, -500, 900)).toEqual({ from: 0, to: 22 });
     expect(visible(10_000, 40, 200_000, 900)).toEqual({ from: 4_988, to: 5_035 });
     expect(visible(3, 40, 0, 900)).toEqual({ from: 0, to: 3 });
     expect(visible(3, 40, 9_000, 900)).toEqual({ from: 3, to: 3 });
   });
 
-  it('leads to pages that have an address, whatever their names', () => {
+  it('links to pages by URLs that work for any lock name', () => {
     const served = ['order-17', 'a/b', '50 %', '#x'].map((name) =>
       servedSubject('ns', 'orders eu', name),
     );
@@ -403,7 +404,7 @@ describe('the list', () => {
     expect(routeOf('')).toBeUndefined();
   });
 
-  it('takes only names of Leases into a path of the API server', () => {
+  it('rejects a route that could put anything but a valid name into an API server path', () => {
     expect(() => subjectIn(['lock', 'ns', '../pods'])).toThrow('has to name');
     expect(() => subjectIn(['served', 'ns', 'orders'])).toThrow('has to name');
     expect(() => subjectIn(['lock', 'a/b', 'x'])).toThrow('namespace');
@@ -414,7 +415,7 @@ describe('the list', () => {
 const ID = '1f9a3c21-7c0e-4a55-9d53-2b1c8f7e6a10';
 const LEASE = 'lock-tfstate-staging-network';
 
-/** A Lease as the backend `kubernetes` writes it. Without a holder, the state is not locked. */
+/** Builds a Lease as Terraform's `kubernetes` backend writes it. Without a holder, the state is not locked. */
 function state(holder: string | undefined, minutes = 0, manager = 'HashiCorp'): Lease {
   const info = {
     ID: holder,
@@ -444,8 +445,8 @@ function state(holder: string | undefined, minutes = 0, manager = 'HashiCorp'): 
   };
 }
 
-describe('a state of Terraform', () => {
-  it('lists a locked state with who locked it, since when, and what unlocks it', () => {
+describe('Terraform states in the dashboard', () => {
+  it('lists a locked state with its owner, its age and the unlock command', () => {
     const { rows, troubles } = look(new Picture(), NOW, state(ID, 5));
     expect(rows).toMatchObject([
       {
@@ -461,7 +462,7 @@ describe('a state of Terraform', () => {
     expect(look(new Picture(), NOW, state(undefined)).rows).toEqual([]);
   });
 
-  it('asks for attention when a state has been locked for hours, until it is unlocked', () => {
+  it('reports a state that has been locked for hours as a problem, until it is unlocked', () => {
     const picture = new Picture();
     expect(look(picture, NOW, state(ID, 180, 'OpenTofu')).troubles).toMatchObject([
       {
@@ -474,7 +475,7 @@ describe('a state of Terraform', () => {
     ]);
     const { rows, troubles } = look(picture, NOW, state(undefined));
     expect(rows).toEqual([]);
-    expect(troubles).toMatchObject([{ state: 'mended', sentence: 'It is free.' }]);
+    expect(troubles).toMatchObject([{ state: 'resolved', sentence: 'It is free.' }]);
     expect(troubles[0]).not.toHaveProperty('command');
   });
 
@@ -486,7 +487,7 @@ describe('a state of Terraform', () => {
     expect(pageOf(snapshotOf([state(undefined)]), asked, []).terraform).toBeUndefined();
   });
 
-  it('still tells how to unlock a state if nothing says who locked it', () => {
+  it('shows the unlock command even if the lock info annotation is missing', () => {
     const lease = state(ID, 180);
     delete lease.metadata.annotations;
     const [row] = look(new Picture(), NOW, lease).rows;

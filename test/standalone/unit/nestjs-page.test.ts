@@ -18,7 +18,7 @@ const MODULES: Readonly<Record<string, unknown>> = {
   vitest,
 };
 
-/** Runs the example of the page that has this text, and returns its exports. */
+/** Runs the example in docs/nestjs.md that contains this text, and returns its exports. */
 function run(text: string, globals: Readonly<Record<string, unknown>>): Record<string, unknown> {
   const examples = readPage('docs/nestjs.md').matchAll(/^```ts\n([\s\S]*?)^```$/gm);
   const example = [...examples].map(([, code = '']) => code).find((code) => code.includes(text));
@@ -49,10 +49,10 @@ const { Invoices } = run('class Invoices', { database: { query }, sendInvoice })
   Invoices: new () => { send: (id: string) => Promise<void> };
 };
 
-// The test that is printed there.
+// Run the example test from the documentation.
 run("test('the job reminds'", { Invoices });
 
-it('sends an invoice once when two replicas are asked to', async () => {
+it('the documented example sends an invoice once when two replicas handle the same request', async () => {
   await using cluster = new leaseholdTesting.TestCluster();
   const replicas = ['a', 'b'].map(async (name) => {
     const imports = [leaseholdNestjs.LeaseholdModule.forClient(cluster.process(name).leasehold)];

@@ -41,14 +41,14 @@ afterEach(async () => {
   await cluster[Symbol.asyncDispose]();
 });
 
-/** An application of these providers in a process of its own. */
+/** Starts an application with these providers in its own simulated process. */
 async function start(name: string, ...providers: readonly Class[]): Promise<TestingModule> {
   const imports = [LeaseholdModule.forClient(cluster.process(name).leasehold)];
   const app = await Test.createTestingModule({ imports, providers: [...providers] }).compile();
   return app.init();
 }
 
-/** Work that ends when the test says so. */
+/** Work that stays pending until the test calls `finish`. */
 class Work {
   readonly begun: PromiseWithResolvers<void>[] = [];
 
@@ -119,9 +119,9 @@ describe('@Locked', () => {
     expect(Reflect.getMetadata('path', method)).toBe('page');
   });
 
-  it('is for methods whose parameters fit', () => {
+  it("fails to compile if the method's signature does not match the decorator", () => {
     class Wrong {
-      // @ts-expect-error -- the id is a text
+      // @ts-expect-error -- the id is a string
       @Locked((id: number) => `invoice-${id.toFixed()}`)
       async pay(id: string): Promise<void> {
         await Promise.resolve(id);
@@ -136,7 +136,7 @@ describe('@Locked', () => {
     expect(new Wrong()).toBeInstanceOf(Wrong);
   });
 
-  it('works in providers that exist once for each request', async () => {
+  it('works in request-scoped providers', async () => {
     @Injectable({ scope: Scope.REQUEST })
     class Carts {
       @Locked('cart-:id')
@@ -148,7 +148,7 @@ describe('@Locked', () => {
     await expect((await app.resolve(Carts)).buy(7)).resolves.toBe('7: cart-7');
   });
 
-  it('says what is missing', async () => {
+  it('throws helpful errors for a missing module, instance, argument or hold', async () => {
     await expect(new Invoices().pay('7')).rejects.toThrow(
       /Invoices\.pay needs an object that Nest/,
     );
@@ -157,13 +157,13 @@ describe('@Locked', () => {
     const app = await start('a', Invoices);
     const nothing = undefined as unknown as string;
     await expect(app.get(Invoices).pay(nothing)).rejects.toThrow(
-      /lock of Invoices\.pay needs a text or number for :id, and it is of type undefined/,
+      /lock of Invoices\.pay needs a string or number for :id, and it is of type undefined/,
     );
     expect(() => currentHold()).toThrow(/only inside of a method/);
   });
 });
 
-describe('the template of a name', () => {
+describe('a lock name template', () => {
   it.each([
     ['pay(id) {}', ['id']],
     ['async pay(id, by) {}', ['id', 'by']],
@@ -180,7 +180,7 @@ describe('the template of a name', () => {
     expect(parametersOf(source)).toEqual(parameters);
   });
 
-  it('takes arguments and their properties', () => {
+  it('substitutes arguments and their properties, and rejects empty or non-scalar values', () => {
     const nameOf = nameFrom('a::order.id/:by-:order.id', 'pay(order, by) {}', 'A.pay');
     expect(nameOf([{ id: '$&:by' }, 7n])).toBe('a:$&:by/7-$&:by');
     expect(() => nameOf([{ id: '' }, 7])).toThrow(/:order\.id, and it is empty/);
@@ -203,7 +203,7 @@ describe('@LeaderOnly', () => {
     }
   }
 
-  it('runs a method in the leader only, and hands over when it has ended', async () => {
+  it('runs a method only in the leader, and hands over leadership after the method has finished', async () => {
     const app = await start('a', Controllers);
     const a = app.get(Controllers);
     await cluster.advance('1s');
@@ -231,7 +231,7 @@ describe('@LeaderOnly', () => {
     expect(b.work.begun).toHaveLength(1);
   });
 
-  it('lets the application close around work that ignores its signal, and keeps its lock', async () => {
+  it('continues shutdown after stopTimeout if work ignores its signal, but keeps the leadership', async () => {
     const logged = vi.spyOn(Logger.prototype, 'warn').mockImplementation(() => undefined);
     const close = vi.fn();
     @Injectable()
@@ -260,7 +260,7 @@ describe('@LeaderOnly', () => {
     expect(cluster.leader('controller')).toBeUndefined();
   });
 
-  it('stands for the elections of guards and of modules that are loaded lazily', async () => {
+  it('joins the elections of guards and of lazily loaded modules', async () => {
     @Injectable()
     class Guard {
       @LeaderOnly('guard')
@@ -323,7 +323,7 @@ describe('@Scheduled', () => {
     expect(ticks).toHaveLength(3);
   });
 
-  it('starts a job again that another program has kept from running', async () => {
+  it('restarts a job that failed because another program was using its Lease', async () => {
     vi.useFakeTimers({ toFake: ['setTimeout'] });
     const logged = vi.spyOn(Logger.prototype, 'error').mockImplementation(() => undefined);
     const write = vi.fn();
@@ -346,7 +346,7 @@ describe('@Scheduled', () => {
     expect(write).toHaveBeenCalledOnce();
   });
 
-  it('refuses what would not run', async () => {
+  it('rejects duplicate job names and request-scoped providers', async () => {
     class Reports {
       @Scheduled('report', { every: '1h', atMost: '10m' })
       write(): void {
@@ -367,7 +367,7 @@ describe('@Scheduled', () => {
   });
 });
 
-describe('the module', () => {
+describe('LeaseholdModule', () => {
   @Injectable()
   class Files {
     @Locked('report')
@@ -430,7 +430,7 @@ describe('the module', () => {
     ]);
   });
 
-  it('can leave jobs and elections to other processes', async () => {
+  it('runs no jobs or elections with background: false', async () => {
     const open = async (background: unknown): Promise<TestingModule> => {
       const useFactory = (): object => ({ background });
       const app = await Test.createTestingModule({
@@ -473,7 +473,7 @@ describe('the module', () => {
     await cluster.settled(app.close());
   });
 
-  it('can be imported with a client of a test in place of its own', async () => {
+  it('lets a test override its client, also for the health indicator', async () => {
     const { leasehold } = cluster.process('a');
     const app = await Test.createTestingModule({
       imports: [LeaseholdModule.forRoot({ isGlobal: true }), TerminusModule],
@@ -492,7 +492,7 @@ describe('the module', () => {
     await expect(leasehold.lock('a').acquire()).rejects.toMatchObject({ code: 'CLOSED' });
   });
 
-  it('is refused if it is there twice', async () => {
+  it('fails to start if it is imported twice', async () => {
     const imports = ['a', 'b'].map((name) =>
       LeaseholdModule.forClient(cluster.process(name).leasehold),
     );

@@ -35,7 +35,7 @@ async function serve(env: NodeJS.ProcessEnv) {
       }),
     );
 
-  /** Another process tries to listen at the same port. */
+  /** Simulates another sidecar that tries to listen on the same port. */
   const collide = async (otherEnv: NodeJS.ProcessEnv, scope: string): Promise<void> => {
     const other = new PodGate(otherEnv, scope);
     const times = { leaseDuration: 15_000, renewDeadline: 10_000, retryPeriod: 2_000 };
@@ -53,7 +53,7 @@ describe('a request', () => {
     expect(await statuses('POST /pods/other/locks/x', 'GET /pods//healthz')).toEqual([421, 421]);
   });
 
-  it('that names a Pod is rejected by a sidecar that does not know its own', async () => {
+  it('with a Pod prefix is rejected by a sidecar that does not know its Pod UID', async () => {
     const { statuses } = await serve({});
     expect(await statuses('POST /pods/own/locks/x', 'GET /pods//healthz')).toEqual([421, 421]);
   });
@@ -68,7 +68,7 @@ describe('a request', () => {
 describe('after a port conflict, requests that name no Pod', () => {
   const REQUESTS = ['GET /healthz', 'GET /leader/x', 'POST /locks/x', 'PUT /locks/x/a'];
 
-  it('acquire nothing for 6 minutes if the namespaces differ, but can renew', async () => {
+  it('cannot acquire locks for 6 minutes if the namespaces differ, but can renew them', async () => {
     const { time, log, statuses, collide } = await serve(OWN);
     await collide({}, 'namespace other');
     time.now = 359_000;
@@ -79,7 +79,7 @@ describe('after a port conflict, requests that name no Pod', () => {
     expect(await statuses(...REQUESTS)).toEqual([200, 200, 200, 200]);
   });
 
-  it('still get locks if only the Pods differ, but do not lead', async () => {
+  it('can still acquire locks if only the Pods differ, but cannot use /leader', async () => {
     const { statuses, collide } = await serve({ KUBERNETES_SERVICE_HOST: '', POD_UID: 'own' });
     await collide({ KUBERNETES_SERVICE_HOST: '', POD_UID: 'other' }, SCOPE);
     expect(await statuses(...REQUESTS)).toEqual(['dropped', 421, 200, 200]);

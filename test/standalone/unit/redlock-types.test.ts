@@ -6,8 +6,8 @@ const ROOT = join(import.meta.dirname, '../../..');
 const PROGRAM = join(ROOT, 'test/release/package/programs/on-redlock.ts');
 const TYPES = join(ROOT, 'node_modules/@sesamecare-oss/redlock/build/index.d.ts');
 
-// `npm run types` and `npm run package-check` compile it with the types of leasehold/redlock.
-it('the program that proves that the types fit is one for redlock', () => {
+// `npm run types` and `npm run package-check` compile the same program against the types of leasehold/redlock.
+it('the type compatibility program also compiles against the original redlock types', () => {
   const program = ts.createProgram([PROGRAM], {
     target: ts.ScriptTarget.ES2024,
     module: ts.ModuleKind.NodeNext,

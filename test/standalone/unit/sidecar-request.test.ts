@@ -16,7 +16,7 @@ interface Description {
 
 const text = readFileSync('src/sidecar/openapi.json', 'utf8');
 
-describe('the description of the sidecar', () => {
+describe("the sidecar's OpenAPI document", () => {
   it('is OpenAPI 3.1', async () => {
     const validator = new Validator();
     expect(await validator.validate(text)).toEqual({ valid: true });
@@ -38,7 +38,7 @@ describe('the description of the sidecar', () => {
     expect(count).toBe(10);
   });
 
-  it('has only rules for parameters that the sidecar checks', () => {
+  it('uses only schema keywords that the sidecar validates', () => {
     const rules = ROUTES.flatMap(({ operations }) => Object.values(operations)).flatMap(
       ({ parameters }) => parameters.flatMap(({ schema }) => Object.keys(schema)),
     );
@@ -54,7 +54,7 @@ describe('a request', () => {
   const valuesOf = (method: string, url: string, body = ''): unknown =>
     readRequest(method, url, body).values;
 
-  it('names a lock by any text', () => {
+  it('accepts any percent-encoded text as a lock name', () => {
     for (const name of [
       'deploy/web',
       '..',
@@ -68,7 +68,7 @@ describe('a request', () => {
     }
   });
 
-  it('has its parameters in the query, in the body, or in both', () => {
+  it('accepts parameters in the query, in the body, or in both', () => {
     const expected = { name: 'x', id: 'a', wait: 0, hold: '1m', metadata: { job: 7 }, permits: 4 };
     const metadata = encodeURIComponent('{"job":7}');
     const query = `id=a&wait=0&hold=1m&metadata=${metadata}&permits=4`;
@@ -93,7 +93,7 @@ describe('a request', () => {
     ['POST', '/locks/%ff', '', 'percent-encoded'],
     ['POST', '/jobs/x?every=1h', '', 'atMost is missing'],
     ['PUT', '/locks/x/', '', 'letters, digits'],
-  ])('%s %s %s is refused with a hint', (method, url, body, hint) => {
+  ])('%s %s %s is rejected with a hint', (method, url, body, hint) => {
     expect(() => readRequest(method, url, body)).toThrow(failure('INVALID_ARGUMENT', hint));
   });
 });

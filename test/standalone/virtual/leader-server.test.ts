@@ -3,7 +3,7 @@ import { LeaderServer, httpAddress, leaderName } from '../../../src/sidecar/lead
 import { candidateOf, type Candidate } from './world/candidates.ts';
 import { World } from './world/world.ts';
 
-/** The lease duration less the renew deadline. */
+/** How long a response is valid: the lease duration minus the renew deadline. */
 const ANSWER_COUNTS = 5_000;
 const TIMES = { leaseDuration: 15_000, renewDeadline: 10_000, retryPeriod: 2_000 };
 const STEP_MS = 50;
@@ -14,10 +14,10 @@ interface Sidecar extends Candidate {
   readonly ended: Promise<void>;
 }
 
-/** A candidate that leads for a program that asks it. */
+/** Starts a candidate that serves the leader endpoint. */
 function sidecar(world: World, name: string, times = TIMES, rate = 1): Sidecar {
   const one = candidateOf(world.process(name, { rate }), times);
-  const parts = { clock: one.process.host, tell: () => undefined };
+  const parts = { clock: one.process.host, log: () => undefined };
   const server = new LeaderServer(times, parts);
   void server.follow(one.election);
   const stopping = new AbortController();
@@ -43,8 +43,8 @@ async function pair(): Promise<{ world: World; a: Sidecar; b: Sidecar }> {
 }
 
 /**
- * Asks both again and again until `b` leads. Returns how long after the last answer of `a` that was, and checks that
- * `a` names itself only while it leads.
+ * Polls both candidates until `b` leads. Returns the time since `a` last reported that it leads, and checks that `a`
+ * reports its own name only while it leads.
  */
 async function untilNext(world: World, a: Sidecar, b: Sidecar): Promise<number> {
   let lastOfA = Number.NaN;
@@ -58,8 +58,8 @@ async function untilNext(world: World, a: Sidecar, b: Sidecar): Promise<number> 
   return world.time.now - lastOfA;
 }
 
-describe('what a program is told that asks who leads', () => {
-  it('is nobody before the first read', () => {
+describe('the leader endpoint', () => {
+  it('reports no leader before the Lease has been read', () => {
     const server = new LeaderServer(TIMES);
     expect(server.answer('GET', '/')).toEqual({
       status: 200,
@@ -72,13 +72,13 @@ describe('what a program is told that asks who leads', () => {
     expect(server.answer('POST', '/').status).toBe(405);
   });
 
-  it('is the same leader by all', async () => {
+  it('reports the same leader on all candidates', async () => {
     const { a, b } = await pair();
     expect([named(a), named(b)]).toEqual([a.election.identity, a.election.identity]);
     expect([leads(a), leads(b)]).toEqual([true, false]);
   });
 
-  it('changes long before the next one leads if the API server is out of reach', async () => {
+  it('stops reporting a partitioned leader well before the next one takes over', async () => {
     const { world, a, b } = await pair();
     a.process.host.cut = true;
     expect(await untilNext(world, a, b)).toBeGreaterThanOrEqual(ANSWER_COUNTS);
@@ -93,25 +93,28 @@ describe('what a program is told that asks who leads', () => {
     { leaseDuration: 60_000, renewDeadline: 40_000, retryPeriod: 5_000, rate: 1.2 },
     { leaseDuration: 15_000, renewDeadline: 14_000, retryPeriod: 2_000, rate: 1.2 },
     { leaseDuration: 5_000, renewDeadline: 3_000, retryPeriod: 2_000, rate: 1.1 },
-  ])('has expired before a candidate with a faster clock leads: %o', async ({ rate, ...times }) => {
-    const { world, time } = new World();
-    const a = sidecar(world, 'a', times);
-    await time.advance(1_000);
-    const b = sidecar(world, 'b', times, rate);
-    // The margin must not interrupt a healthy leader.
-    for (let elapsed = 0; elapsed < 2.5 * times.retryPeriod; elapsed += STEP_MS) {
-      expect(leads(a)).toBe(true);
-      await time.advance(STEP_MS);
-    }
-    a.process.host.cut = true;
-    const answerCounts = times.leaseDuration - times.renewDeadline;
-    expect(await untilNext(world, a, b)).toBeGreaterThanOrEqual(answerCounts);
-  });
+  ])(
+    'gives responses that expire before a candidate with a faster clock leads: %o',
+    async ({ rate, ...times }) => {
+      const { world, time } = new World();
+      const a = sidecar(world, 'a', times);
+      await time.advance(1_000);
+      const b = sidecar(world, 'b', times, rate);
+      // The margin must not interrupt a healthy leader.
+      for (let elapsed = 0; elapsed < 2.5 * times.retryPeriod; elapsed += STEP_MS) {
+        expect(leads(a)).toBe(true);
+        await time.advance(STEP_MS);
+      }
+      a.process.host.cut = true;
+      const answerCounts = times.leaseDuration - times.renewDeadline;
+      expect(await untilNext(world, a, b)).toBeGreaterThanOrEqual(answerCounts);
+    },
+  );
 
-  it('counts on after the command of a term has ended', async () => {
+  it("keeps the term until its last response has expired, when the term's command exits", async () => {
     const { world, time } = new World();
     const { process, election, lead } = candidateOf(world.process('a'));
-    const server = new LeaderServer(TIMES, { clock: process.host, tell: () => undefined });
+    const server = new LeaderServer(TIMES, { clock: process.host, log: () => undefined });
     void server.follow(election);
     const term = await time.settled(lead());
     expect(server.answer('GET', '/leader').status).toBe(200);
@@ -120,7 +123,7 @@ describe('what a program is told that asks who leads', () => {
     expect((await world.timed(draining)).took).toBeCloseTo(ANSWER_COUNTS, -1);
   });
 
-  it('counts on after the process is told to end, and after others ask for its lead', async () => {
+  it('keeps the term until its last response has expired, on shutdown and on a transfer request', async () => {
     for (const end of [
       (a: Sidecar) => a.stop(),
       (a: Sidecar) => void a.election.transfer('b'),
@@ -136,7 +139,7 @@ describe('what a program is told that asks who leads', () => {
     }
   });
 
-  it('does not delay the next leader if nobody has asked for long', async () => {
+  it('does not delay the next leader if there was no recent request', async () => {
     const { world, a, b } = await pair();
     a.stop();
     await world.time.advance(200);
@@ -148,14 +151,14 @@ describe('what a program is told that asks who leads', () => {
 describe('the name of the leader', () => {
   const own = 'web-0_1a2b3c4d';
 
-  it('is that of its Pod, whichever process asks', () => {
+  it("is the leader's Pod name on every candidate", () => {
     expect(leaderName(own, true, undefined)).toBe('web-0');
     expect(leaderName('web-1_00000000', false, own)).toBe('web-0');
     expect(leaderName(own, false, 'a Go program')).toBe('a Go program');
     expect(leaderName(own, false, undefined)).toBe('');
   });
 
-  it('is never that of this process if another one leads', () => {
+  it("never equals this process's name while another process leads", () => {
     expect(leaderName(own, false, own)).toBe('');
     expect(leaderName(own, false, 'web-0')).toBe('');
     // This container before its restart, or another one of this Pod.
@@ -164,7 +167,7 @@ describe('the name of the leader', () => {
   });
 });
 
-describe('the address of --http', () => {
+describe('the --http address parser', () => {
   it.each([
     [':4040', undefined, 4040],
     ['4040', undefined, 4040],
@@ -173,12 +176,12 @@ describe('the address of --http', () => {
     ['localhost:4040', '127.0.0.1', 4040],
     ['[::1]:4040', '::1', 4040],
     ['pod.example:80', 'pod.example', 80],
-  ])('%s', (text, host, port) => {
+  ])('accepts %s', (text, host, port) => {
     expect(httpAddress(text)).toEqual({ host, port });
   });
 
   it.each(['', ':', ':x', '127.0.0.1', ':65536', '::1:4040', 'http://x:4040', ':40 40'])(
-    'is not %j',
+    'rejects %j',
     (text) => {
       expect(() => httpAddress(text)).toThrow('--http must be an address');
     },

@@ -16,7 +16,7 @@ const ONCE: Settings = { retryCount: 0 };
 interface Program {
   readonly process: TestProcess;
   readonly redlock: Redlock;
-  /** What it has emitted. */
+  /** The errors that the Redlock instance has emitted. */
   readonly errors: readonly Error[];
 }
 
@@ -45,8 +45,8 @@ async function isFree({ redlock }: Program, resource: string): Promise<boolean> 
   return lock !== undefined;
 }
 
-describe('a lock of acquire()', () => {
-  it('is free for others when its duration ends, and its holder sees that', async () => {
+describe('a lock from acquire()', () => {
+  it('is released when its duration ends, and its holder sees it as expired', async () => {
     const lock = await a.redlock.acquire(['x', 'y'], 5_000);
     const early = b.process.leasehold.clock.wall() + 5_000 - lock.expiration;
     expect(early).toBe(52);
@@ -60,7 +60,7 @@ describe('a lock of acquire()', () => {
     expect(await rejection(lock.release())).toBeInstanceOf(ExecutionError);
   });
 
-  it('stays taken while it is extended, and can be released by the first Lock, too', async () => {
+  it('stays held while it is extended, and can also be released through the original Lock object', async () => {
     const first = await a.redlock.acquire(['x'], 5_000);
     let lock = first;
     for (let turn = 0; turn < 10; turn += 1) {
@@ -76,10 +76,10 @@ describe('a lock of acquire()', () => {
     expect(await rejection(lock.release())).toBeInstanceOf(ExecutionError);
   });
 
-  it('is free a TTL after its process has died, whatever its duration', async () => {
+  it('is freed one TTL after its process dies, regardless of its duration', async () => {
     await a.redlock.acquire(['x'], Number.MAX_SAFE_INTEGER);
     a.process.crash();
-    // Short waits add up.
+    // The time spent in several short waits counts towards the TTL.
     let lock: Lock | undefined;
     let waited = 0;
     for (; !lock; waited += 1) {
@@ -90,7 +90,7 @@ describe('a lock of acquire()', () => {
   });
 
   it.each(['disconnect', 'pause'] as const)(
-    'has expired before others can hold it, if its process is gone: %s()',
+    'expires before another process can acquire it, after %s() of its holder',
     async (trouble) => {
       const lock = await a.redlock.acquire(['x'], 600_000);
       await cluster.advance('60s');
@@ -107,7 +107,7 @@ describe('a lock of acquire()', () => {
     },
   );
 
-  it('lasts for its duration without the API server, if the TTL is three times as long', async () => {
+  it('survives an API server outage for its whole duration if the TTL is three times as long', async () => {
     const process = cluster.process('slow', { ttl: '30s' });
     const { leasehold } = process;
     const redlock = new Redlock(leasehold, { driftFactor: 0 });
@@ -122,7 +122,7 @@ describe('a lock of acquire()', () => {
     expect(lock.expiration).toBe(end);
   });
 
-  it('ends when the client closes', async () => {
+  it('expires when the client closes', async () => {
     const lock = await a.redlock.acquire(['x'], 5_000);
     await a.redlock.quit();
     expect(lock.expiration).toBe(0);
@@ -132,8 +132,8 @@ describe('a lock of acquire()', () => {
   });
 });
 
-describe('a wait', () => {
-  it('fails when the retries of redlock would be over, and names the reason', async () => {
+describe('waiting in acquire()', () => {
+  it("fails with a ResourceLockedError cause once redlock's retries would be exhausted", async () => {
     await a.redlock.acquire(['x'], 60_000);
     const waiting = rejection(b.redlock.acquire(['w', 'x'], 1_000));
     await cluster.advance(2_990);
@@ -148,7 +148,7 @@ describe('a wait', () => {
     expect(cluster.holders('w')).toEqual([]);
   });
 
-  it('does not call it locked if the API server is in trouble', async () => {
+  it('reports TIMEOUT rather than a locked resource if the API server is unreachable', async () => {
     a.process.disconnect();
     await cluster.settled(rejection(a.redlock.acquire(['x'], 1_000, { retryCount: 100 })));
     expect(a.errors).toMatchObject([{ code: 'TIMEOUT' }]);
@@ -169,7 +169,7 @@ describe('a wait', () => {
   });
 
   it.each([-1, Infinity, Number.MAX_SAFE_INTEGER])(
-    'with the retryCount %d has no limit',
+    'has no time limit with retryCount %d',
     async (retryCount) => {
       await a.redlock.acquire(['x'], 300_000);
       const lock = await cluster.settled(b.redlock.acquire(['x'], 1_000, { retryCount }));
@@ -179,7 +179,7 @@ describe('a wait', () => {
 });
 
 describe('using()', () => {
-  it('holds longer than the duration, and returns the result', async () => {
+  it("holds the lock beyond the duration, and returns the routine's result", async () => {
     const end = Promise.withResolvers<string>();
     const running = a.redlock.using(['x'], 1_000, async (signal, { lock }) => {
       const result = await end.promise;
@@ -196,7 +196,7 @@ describe('using()', () => {
     expect(cluster.holders('x')).toEqual([]);
   });
 
-  it('aborts its signal before others can hold, and fails', async () => {
+  it('aborts its signal and rejects before another process can acquire a lost lock', async () => {
     const seen = Promise.withResolvers<RedlockAbortSignal>();
     const running = rejection(
       a.redlock.using(['x'], 60_000, ONCE, async (signal) => {
@@ -232,7 +232,7 @@ describe('using()', () => {
     expect(cluster.holders('x')).toEqual([]);
   });
 
-  it('passes on what the routine throws, and releases', async () => {
+  it("rethrows the routine's error, and releases the lock", async () => {
     const { redlock } = a;
     const mistake = new Error('a mistake');
     const thrown = redlock.using(['x'], 1_000, () => {
@@ -242,7 +242,7 @@ describe('using()', () => {
     expect(cluster.holders('x')).toEqual([]);
   });
 
-  it('lets a routine start work that waits for its end', async () => {
+  it('lets a routine start other work that waits for the same lock', async () => {
     const { redlock } = a;
     const next = await redlock.using(['x'], 1_000, async () => {
       const later = redlock.using(['x'], 1_000, () => Promise.resolve('later'));
@@ -252,7 +252,7 @@ describe('using()', () => {
   });
 });
 
-it('refuses a duration that is no positive integer, nothing to lock, and a client of Redis', async () => {
+it('Redlock rejects an invalid duration, an empty resource list and a Redis client', async () => {
   const { redlock } = a;
   expect(String(await rejection(redlock.acquire(['x'], 0.5)))).toMatch(/must be an integer/);
   expect(String(await rejection(redlock.acquire(['x'], 0)))).toMatch(/must be positive/);

@@ -77,21 +77,21 @@ describe('/elections', () => {
     expect(statuses).toEqual([423, 423, 423, 200]);
   });
 
-  test('does not make /leader say that the Pod leads', async () => {
+  test('makes /leader respond with 409 for the same election', async () => {
     await a.request('POST /elections/x?id=a');
     expect(await a.request('GET /leader/x')).toMatchObject({ status: 409 });
   });
 });
 
 describe('/leader', () => {
-  test('says at the first request that the Pod leads, and at once that another one does', async () => {
+  test('reports leadership on the first request, and another leader without delay', async () => {
     expect(await a.request('GET /leader/x')).toEqual({ status: 200, name: 'a' });
     const from = b.now;
     expect(await b.request('GET /leader/x')).toEqual({ status: 503, name: 'a' });
     expect(b.now).toBe(from);
   });
 
-  test('waits for the takeover if the leader is long dead', async () => {
+  test('waits for the takeover if the previous leader died long ago', async () => {
     await a.request('GET /leader/x');
     a.process.crash();
     await cluster.advance('1m');
@@ -106,7 +106,7 @@ describe('/leader', () => {
   });
 
   test.each([1, 3, 5])(
-    'has a leader in every minute if %i Pods poll once a minute',
+    'reports a leader every minute if %i Pods each poll once a minute',
     async (count) => {
       const pods = Array.from(
         { length: count },
@@ -123,7 +123,7 @@ describe('/leader', () => {
     },
   );
 
-  test('keeps a term that begins between two regular polls until the next one', async () => {
+  test('keeps a term that starts between two regular polls until the next poll', async () => {
     const other = cluster.process('other').leasehold.election('x');
     const term = await cluster.settled(other.acquire());
     expect(await a.request('GET /leader/x')).toMatchObject({ status: 503 });
@@ -135,7 +135,7 @@ describe('/leader', () => {
     expect(cluster.leader('x')).toBe(a.process.name);
   });
 
-  test('keeps its leader while that polls every 20 s', async () => {
+  test('keeps the same leader while it polls every 20 s', async () => {
     for (let round = 0; round < 6; round += 1) {
       expect(await a.request('GET /leader/x')).toMatchObject({ status: 200 });
       expect(await b.request('GET /leader/x')).toMatchObject({ status: 503 });
@@ -143,7 +143,7 @@ describe('/leader', () => {
     }
   });
 
-  test('stops saying that the Pod leads early enough for a clock that is a fifth faster', async () => {
+  test('stops reporting leadership early enough to tolerate a clock that is 20 % faster', async () => {
     await a.request('GET /leader/x');
     const renewedAt = a.now;
     a.process.disconnect();

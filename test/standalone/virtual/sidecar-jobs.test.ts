@@ -20,8 +20,8 @@ function lastRun(): LastRun | undefined {
   return parseSchedule(cluster.handler.store.get('leases', 'default/x') as Lease).last;
 }
 
-describe('a tick', () => {
-  test('runs once, among sidecars and Node programs', async () => {
+describe('a job tick', () => {
+  test('runs only once across sidecars and Node programs', async () => {
     const node = cluster.process('node').leasehold.job('x', { every: '1h', atMost: '1m' });
     const responses = await cluster.settled(
       Promise.all([a, a, b].map((pod, id) => pod.send(`${START}&id=${String(id)}`))),
@@ -37,7 +37,7 @@ describe('a tick', () => {
     expect(await a.request(START)).toEqual({ status: 423, code: 'TIMEOUT' });
   });
 
-  test('is not lost with the response: the same id gets the same run', async () => {
+  test('survives a lost response: a retry with the same id gets the same run', async () => {
     const { fence } = await a.request(`${START}&id=a`);
     const tick = expect.stringMatching(/T\d\d:00:00\.000Z$/) as string;
     expect(await a.request(`${START}&id=a`)).toMatchObject({
@@ -57,7 +57,7 @@ describe('a tick', () => {
     expect(await b.request(START)).toMatchObject({ status: 200 });
   });
 
-  test('is tried again after a failure, as often as retries allows', async () => {
+  test('is retried after a failure, up to the retries limit', async () => {
     const start = 'POST /jobs/x?cron=0+3+*+*+*&timeZone=Europe/Berlin&atMost=5s&retries=1';
     await a.request(`${start}&id=a`);
     expect(await a.request('DELETE /jobs/x/a?error=full')).toMatchObject({ status: 400 });
@@ -68,7 +68,7 @@ describe('a tick', () => {
     expect(await a.request(start)).toMatchObject({ status: 423 });
   });
 
-  test('is not reported as taken while the API server is unreachable', async () => {
+  test('gets 503, not 423, while the API server is unreachable', async () => {
     a.process.disconnect();
     expect(await a.request(`${START}&id=a`)).toEqual({ status: 503, code: 'API_UNREACHABLE' });
     a.process.reconnect();
@@ -76,7 +76,7 @@ describe('a tick', () => {
   });
 });
 
-describe('a run', () => {
+describe('a job run', () => {
   test('lasts while it is renewed, until atMost', async () => {
     await a.request(`${START}&id=a`);
     for (let second = 5; second < 60; second += 5) {
@@ -100,7 +100,7 @@ describe('a run', () => {
     expect(await b.request(start)).toMatchObject({ status: 200 });
   });
 
-  test('is never promised beyond the start of the next one if its sidecar is cut off', async () => {
+  test('is never guaranteed beyond the start of the next run if its sidecar is partitioned', async () => {
     const start = 'POST /jobs/x?every=1s&atMost=1h';
     const { heldFor = 0 } = await a.request(`${start}&id=a&hold=10m`);
     const from = b.now;

@@ -54,9 +54,9 @@ describe('a DELETE', () => {
   });
 });
 
-describe('an id', () => {
+describe('a request id', () => {
   test.each(['nightly', 'a', '1', 'worker-1', 'nightly_report-2024', 'invoices2'])(
-    'that cannot be random works, with one warning: %s',
+    'that does not look random works, with one warning: %s',
     async (id) => {
       const { fence } = await a.request(`POST /locks/x?id=${id}`);
       expect(await a.request(`POST /locks/x?id=${id}`)).toMatchObject({ status: 200, fence });
@@ -70,7 +70,7 @@ describe('an id', () => {
     '3b241101-e2bb-4255-8caf-4136c566a962',
     'QWKZRTBNMXCVLPDFGHJSAEIOUY',
     'VkStG-XRz_jdHiB-myTxa',
-  ])('that can be random causes no warning: %s', async (id) => {
+  ])('that looks random causes no warning: %s', async (id) => {
     expect(await a.request(`POST /locks/x?id=${id}`)).toMatchObject({ status: 200 });
     expect(a.log).toEqual([]);
   });
@@ -78,7 +78,7 @@ describe('an id', () => {
 
 describe('a program that stops renewing', () => {
   test.each(['/locks/x', '/servers/orders/locks/x', '/elections/x'])(
-    'has a margin to stop its work: %s',
+    'gets a safety margin to stop its work before the next holder starts: %s',
     async (base) => {
       cluster.server('orders');
       expect(await a.request(`POST ${base}?id=a&hold=4s`)).toMatchObject({ heldFor: 4 });
@@ -89,7 +89,7 @@ describe('a program that stops renewing', () => {
     },
   );
 
-  test('has that margin when the sidecar shuts down', async () => {
+  test('also gets the safety margin when the sidecar shuts down', async () => {
     const { heldFor = 0 } = await a.request('POST /locks/x?id=a');
     const from = a.now;
     void a.sidecar.close().then(() => a.process.leasehold.close());
@@ -116,7 +116,7 @@ describe.each(['', '/servers/orders'])('a lock at %s/locks', (prefix) => {
     if (prefix) cluster.server('orders');
   });
 
-  test('is never promised beyond atMost, and then expires', async () => {
+  test('is never guaranteed beyond atMost, and then expires', async () => {
     expect(await a.request(`POST ${lock}?id=a&atMost=3s`)).toMatchObject({ heldFor: 3 });
     await cluster.advance('2s');
     expect(await a.request(`PUT ${lock}/a`)).toMatchObject({ heldFor: 1 });
@@ -134,7 +134,7 @@ describe.each(['', '/servers/orders'])('a lock at %s/locks', (prefix) => {
   });
 
   test.each(['released', 'crashed'])(
-    'is refused for atLeast after its holder has %s',
+    'cannot be acquired until atLeast has passed, even if its holder has %s',
     async (end) => {
       await a.request(`POST ${lock}?id=a&wait=0&atLeast=5m`);
       if (end === 'released') await a.request(`DELETE ${lock}/a`);
@@ -178,7 +178,7 @@ test('a lock stays taken for its lockDelay after the sidecar has died', async ()
   expect(await b.request('POST /locks/x?wait=70s')).toMatchObject({ status: 423 });
 });
 
-test('a lockDelay is rejected for a lock server, which cannot keep it', async () => {
+test('a lockDelay is rejected for a lock server, which does not support it', async () => {
   expect(await a.request('POST /servers/orders/locks/x?lockDelay=1m')).toMatchObject({
     status: 400,
   });

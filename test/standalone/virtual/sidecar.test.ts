@@ -14,7 +14,7 @@ interface Told {
   readonly waited: number;
   readonly releaseRequested?: string | null;
   readonly code?: string;
-  /** Until when the program relies on the answer. */
+  /** Until when the response guarantees the lock. */
   readonly until: number;
 }
 
@@ -31,12 +31,12 @@ beforeEach(() => {
   return () => cluster[Symbol.asyncDispose]();
 });
 
-/** The clock of all programs. */
+/** The clock that all simulated programs share. */
 function now(): number {
   return other.leasehold.clock.now();
 }
 
-/** Asks as a program does: `PUT /locks/x/a`. */
+/** Sends a request such as `PUT /locks/x/a` to the sidecar. */
 async function ask(
   request: string,
   gone = new AbortController().signal,
@@ -63,8 +63,8 @@ async function answerOf(
   }
 }
 
-describe('what a program is promised', () => {
-  test('is over before another process holds the lock, if the sidecar is frozen after its answer', async () => {
+describe('the heldFor guarantee of a sidecar response', () => {
+  test('expires before another process gets the lock, if the sidecar freezes after responding', async () => {
     const { until } = await ask('POST /locks/x?id=a&hold=10m');
     pod.pause();
     const next = await cluster.settled(other.leasehold.lock('x').acquire());
@@ -75,7 +75,7 @@ describe('what a program is promised', () => {
     expect(await ask('GET /locks/x/a')).toMatchObject({ status: 410, code: 'LOST' });
   });
 
-  test('counts from when it has sent its request, also after a wait', async () => {
+  test('is measured from when the request was sent, including the time spent waiting', async () => {
     const held = await other.leasehold.lock('x').acquire();
     const asking = ask('POST /locks/x?id=a&wait=1m');
     await cluster.advance('40s');
@@ -87,7 +87,7 @@ describe('what a program is promised', () => {
     expect(until - now()).toBeLessThanOrEqual(heldFor * 1_000);
   });
 
-  test('is no longer than what is left of hold, and holds although a renewal makes that shorter', async () => {
+  test('never exceeds the remaining hold, and is kept even if a renewal requests a shorter hold', async () => {
     const { until, heldFor } = await ask('POST /locks/x?id=a&hold=9s');
     expect(heldFor).toBe(9);
     await cluster.advance('1s');
@@ -98,8 +98,8 @@ describe('what a program is promised', () => {
   });
 });
 
-describe('a program that does not renew', () => {
-  test('loses the lock at the end of hold, though the sidecar lives', async () => {
+describe('a program that holds a lock through the sidecar', () => {
+  test('loses the lock when the hold ends without a renewal, although the sidecar is alive', async () => {
     await ask('POST /locks/x?id=a&hold=20s');
     const next = other.leasehold.lock('x').acquire();
     await cluster.advance('19s');
@@ -116,7 +116,7 @@ describe('a program that does not renew', () => {
     expect(await ask('POST /locks/x?id=a')).toMatchObject({ status: 410, code: 'EXPIRED' });
   });
 
-  test('keeps it as long as it does, with the last hold', async () => {
+  test('keeps the lock while it renews, reusing the last hold duration', async () => {
     const { fence } = await ask('POST /locks/x?id=a&hold=1s');
     expect(await ask('PUT /locks/x/a?hold=20s')).toMatchObject({ status: 200, fence });
     for (let turn = 0; turn < 10; turn += 1) {
@@ -127,7 +127,7 @@ describe('a program that does not renew', () => {
 });
 
 describe('a lost connection', () => {
-  test('keeps the place in the queue, if the program comes back with its id', async () => {
+  test("keeps the program's place in the queue if it reconnects with the same id", async () => {
     const held = await other.leasehold.lock('x').acquire();
     const cut = new AbortController();
     const first = ask('POST /locks/x?id=a', cut.signal);
@@ -142,13 +142,13 @@ describe('a lost connection', () => {
     await held.release();
     const { fence } = await cluster.settled(again);
     expect(fence).toBeDefined();
-    // The answer is lost: it is the same hold.
+    // A retry after a lost response gets the same hold.
     expect(await ask('POST /locks/x?id=a')).toMatchObject({ status: 200, fence });
     await ask('DELETE /locks/x/a');
     expect((await cluster.settled(later)).valid).toBe(true);
   });
 
-  test('ends the wait some seconds later, if it does not', async () => {
+  test('cancels the wait after a few seconds if the program does not reconnect', async () => {
     const held = await other.leasehold.lock('x').acquire();
     const cut = new AbortController();
     const asking = ask('POST /locks/x?id=a&wait=10m', cut.signal);
@@ -158,11 +158,11 @@ describe('a lost connection', () => {
     await cluster.advance('6s');
     expect(cluster.waiters('x')).toEqual([]);
     await held.release();
-    // Nobody was granted anything, so the id is free.
+    // The lock was never granted, so the id can be reused.
     expect(await ask('POST /locks/x?id=a')).toMatchObject({ status: 200 });
   });
 
-  test('ends a hold that nobody was told of', async () => {
+  test('releases a lock whose grant was never delivered to the program', async () => {
     const held = await other.leasehold.lock('x').acquire();
     const cut = new AbortController();
     const asking = ask('POST /locks/x?id=a&hold=10m', cut.signal);
@@ -177,11 +177,11 @@ describe('a lost connection', () => {
 });
 
 describe('a release', () => {
-  test('does no harm when it comes late or again', async () => {
+  test('is harmless when it arrives late or twice', async () => {
     expect(await ask('DELETE /locks/x/a')).toMatchObject({ status: 200 });
     await ask('POST /locks/x?id=a');
     expect(await ask('DELETE /locks/x/a')).toMatchObject({ status: 200 });
-    // The same id would be at the mercy of a release that is still on its way.
+    // The id cannot be reused, because a delayed DELETE could release the new hold.
     expect(await ask('POST /locks/x?id=a')).toMatchObject({ status: 410 });
     const { fence } = await ask('POST /locks/x?id=b');
     expect(await ask('DELETE /locks/x/a')).toMatchObject({ status: 200 });
@@ -189,7 +189,7 @@ describe('a release', () => {
     expect(await ask('DELETE /locks/y/b')).toMatchObject({ status: 409 });
   });
 
-  test('ends a wait', async () => {
+  test('cancels a pending wait', async () => {
     await ask('POST /locks/x?id=a');
     const waiting = ask('POST /locks/x?id=b');
     expect(await ask('GET /locks/x/b')).toMatchObject({ status: 423 });
@@ -198,8 +198,8 @@ describe('a release', () => {
   });
 });
 
-describe('a program that waits for news', () => {
-  test('is told of a lost lock at once', async () => {
+describe('a long poll on a held lock', () => {
+  test('returns as soon as the lock is lost', async () => {
     await ask('POST /locks/x?id=a&hold=10m');
     const news = ask('GET /locks/x/a?wait=10m');
     pod.disconnect();
@@ -209,7 +209,7 @@ describe('a program that waits for news', () => {
     expect(await ask('PUT /locks/x/a')).toMatchObject({ status: 410, code: 'LOST' });
   });
 
-  test('is told once that somebody asks for the lock', async () => {
+  test('returns early only once for a release request', async () => {
     await ask('POST /locks/x?id=a&hold=10m');
     const news = ask('GET /locks/x/a?wait=10m');
     await cluster.settled(other.leasehold.lock('x').requestRelease({ reason: 'a deployment' }));
@@ -223,8 +223,8 @@ describe('a program that waits for news', () => {
   });
 });
 
-describe('a sidecar that is told to end', () => {
-  test('keeps what it has promised, and nothing longer', async () => {
+describe('a sidecar that shuts down', () => {
+  test('keeps locks until their guarantees expire, and grants nothing new', async () => {
     await ask('POST /locks/x?id=a&hold=10m');
     await ask('POST /locks/y?id=b');
     const waiting = ask('POST /locks/x?id=c');
@@ -244,7 +244,7 @@ describe('a sidecar that is told to end', () => {
   });
 });
 
-test('an id keeps to one lock and one mode', async () => {
+test('an id cannot be reused for another lock or mode', async () => {
   await ask('POST /locks/x?id=a&mode=read');
   expect(await ask('POST /locks/x?id=b&mode=read')).toMatchObject({ status: 200 });
   expect(await ask('POST /locks/x?id=a')).toMatchObject({ status: 409 });
@@ -253,7 +253,7 @@ test('an id keeps to one lock and one mode', async () => {
   expect(await ask('POST /locks/x?wait=0')).toMatchObject({ status: 423, code: 'TIMEOUT' });
 });
 
-test('a lock is taken from the lock servers, too, and is another one there', async () => {
+test('a lock on a lock server is separate from the Lease lock of the same name', async () => {
   cluster.server('orders');
   await ask('POST /locks/x?id=a');
   const asked = await cluster.settled(ask('POST /servers/orders/locks/x?id=b'));
@@ -262,7 +262,7 @@ test('a lock is taken from the lock servers, too, and is another one there', asy
   expect(await ask('GET /servers/orders/locks/x/a')).toMatchObject({ status: 409 });
 });
 
-test('nobody learns that others hold a lock while the API server cannot be asked', async () => {
+test('a wait that times out during an API server outage gets 503, not 423', async () => {
   await ask('POST /locks/x?id=a');
   pod.disconnect();
   await cluster.advance('1m');
@@ -270,7 +270,7 @@ test('nobody learns that others hold a lock while the API server cannot be asked
   expect(asked).toMatchObject({ status: 503, code: 'API_UNREACHABLE' });
 });
 
-test('there is a limit to programs that hold and wait', async () => {
+test('the sidecar responds with 429 beyond 1,000 concurrent claims', async () => {
   await Promise.all(
     Array.from({ length: 1_000 }, (_, n) => ask(`POST /locks/x?mode=read&id=${String(n)}`)),
   );
@@ -279,7 +279,7 @@ test('there is a limit to programs that hold and wait', async () => {
   expect(await ask('POST /locks/x?mode=read')).toMatchObject({ status: 200 });
 });
 
-test('elections that have failed do not count towards their limit', async () => {
+test('failed elections do not count towards the election limit', async () => {
   for (let n = 0; n < 100; n += 1) {
     await other.leasehold.lock(`x${String(n)}`).acquire();
     await ask(`GET /leader/x${String(n)}`);
@@ -289,12 +289,12 @@ test('elections that have failed do not count towards their limit', async () => 
 });
 
 test.each([1, 2, 3, 4, 5, 6, 7, 8])(
-  'no two programs rely on a lock, whatever they and their sidecars do: %i',
+  'no two programs are guaranteed the lock at once under random requests and faults: seed %i',
   async (seed) => {
     const random = seeded(seed);
     const pods = [pod, cluster.process('second')];
     const sidecars = [sidecar, new Sidecar(pods[1]?.leasehold ?? pod.leasehold, () => undefined)];
-    /** Until when a program relies on its hold, by its id. */
+    /** Until when each id is guaranteed the lock. */
     const relied = new Map<string, number>();
     const known = new Map<string, Sidecar>();
     let grants = 0;

@@ -16,7 +16,7 @@ function seen(at: number, worker: string, kind: Seen['kind'], fence: bigint): Se
 }
 
 describe('the history of the demo', () => {
-  it('counts a handover from the last write of one holder to the start of the next', () => {
+  it("measures a handover from one holder's last write to the next holder's first operation", () => {
     const history = new History();
     history.record(seen(0, 'a', 'open', 1n));
     history.record(seen(100, 'a', 'write', 1n));
@@ -27,7 +27,7 @@ describe('the history of the demo', () => {
     expect(history.figures()).toMatchObject({ handoversMs: [4], overlaps: 0 });
   });
 
-  it('counts none when nobody waited, or the holder did not come to its end', () => {
+  it('counts no handover if no worker was waiting, or the holder did not finish its turn', () => {
     const history = new History();
     history.record({ ...seen(0, 'a', 'write', 1n), contended: false });
     history.record(seen(50, 'b', 'open', 2n));
@@ -35,7 +35,7 @@ describe('the history of the demo', () => {
     expect(history.figures().handoversMs).toEqual([]);
   });
 
-  it('counts from a crash to the next holder', () => {
+  it('measures the recovery time from a crash to the next holder', () => {
     const history = new History();
     history.record(seen(0, 'a', 'open', 1n));
     history.interrupt({ how: 'killed', worker: 'a', resource: 'account', at: 50 });
@@ -46,7 +46,7 @@ describe('the history of the demo', () => {
     expect(history.figures().handoversMs).toEqual([]);
   });
 
-  it('takes a late write for stale, and for an overlap only if its sender was told that it holds', () => {
+  it("counts a late write as stale, and as an overlap only if the sender's lock was still valid", () => {
     const history = new History();
     history.record(seen(0, 'a', 'read', 1n));
     history.record(seen(10, 'b', 'open', 2n));
@@ -56,14 +56,14 @@ describe('the history of the demo', () => {
     expect(history.figures()).toMatchObject({ staleRefused: 2, overlaps: 1 });
   });
 
-  it('takes two holders with one token for an overlap', () => {
+  it('counts two holders with the same token as an overlap', () => {
     const history = new History();
     history.record(seen(0, 'a', 'open', 1n));
     history.record(seen(1, 'b', 'open', 1n));
     expect(history.figures().overlaps).toBe(1);
   });
 
-  it('comes to a summary', () => {
+  it('summarizes handovers, crashes, freezes and overlaps', () => {
     const history = new History();
     history.record(seen(0, 'a', 'write', 1n));
     history.record(seen(4, 'b', 'open', 2n));

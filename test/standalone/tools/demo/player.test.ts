@@ -15,7 +15,7 @@ function moment(worker: string, kind: 'open' | 'read'): Moment {
   return { worker, kind, resource: 'account', accepted: true };
 }
 
-it('strikes a worker between its read and its write, and a frozen one at once', () => {
+it("a button injects its fault between a worker's read and write, or immediately if the worker is frozen", () => {
   const stage = { kill: vi.fn(), freeze: vi.fn(), thaw: vi.fn(), killServer: vi.fn() };
   const player = new Player({ ...stage, board: () => board });
   expect(player.press('freeze worker-9')).toBeUndefined();

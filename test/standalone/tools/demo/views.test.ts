@@ -104,7 +104,7 @@ function frame(board: Board): string[] {
   return liveFrame(board, SCREEN, plain);
 }
 
-/** What the frame shows otherwise than that of {@link calm}. */
+/** Returns the lines of the frame that differ from the baseline board's frame. */
 function news(board: Board): string {
   const known = frame(calm);
   return frame(board)
@@ -113,7 +113,7 @@ function news(board: Board): string {
 }
 
 describe('the live view', () => {
-  it('tells on one screen who holds, waits and leads, and what has happened', () => {
+  it('shows the holder, the waiters, the leader and recent events on one screen', () => {
     expect(frame(calm).join('\n')).toMatchInlineSnapshot(`
       "leasehold demo  5 processes share a lock and elect a leader         0:18 of 1:00
 
@@ -121,10 +121,10 @@ describe('the live view', () => {
       next      worker-4, worker-1
       leader    worker-1 leads for 18.0 s, term 1
 
-      worker-1  pid 15745    5 turns   leads  waits, number 2
-      worker-6  pid 15880    0 turns          starts
-      worker-3  pid 15754    1 turn           rests
-      worker-4  pid 15755    4 turns          waits, number 1
+      worker-1  pid 15745    5 turns   leads  waiting, number 2
+      worker-6  pid 15880    0 turns          starting
+      worker-3  pid 15754    1 turn           idle
+      worker-4  pid 15755    4 turns          waiting, number 1
       worker-5  pid 15757    5 turns          HOLDS THE LOCK
 
       account   20 deposits, each by the holder alone: 0 overlaps
@@ -142,19 +142,19 @@ describe('the live view', () => {
     `);
   });
 
-  it('tells that a holder is frozen, and a leader dead', () => {
+  it('shows a frozen holder and a dead leader', () => {
     expect(news(struck)).toMatchInlineSnapshot(`
       "lock      worker-5 is frozen and holds it until its ttl is over
       next      nobody waits
       leader    worker-2 is dead and leads until its ttl is over
-      worker-1  pid 15745    5 turns          rests
-      worker-4  pid 15755    4 turns          rests
+      worker-1  pid 15745    5 turns          idle
+      worker-4  pid 15755    4 turns          idle
       worker-5  pid 15757    5 turns          FROZEN while it holds the lock
       orders    locked 1 time through lock-server-1 KILLED, lock-server-2"
     `);
   });
 
-  it('has something to show before anything has happened', () => {
+  it('shows placeholders before the first event', () => {
     expect(news(nothing)).toMatchInlineSnapshot(`
       "leasehold demo  5 processes share a lock and elect a leader         0:00 of 1:00
       lock      nobody holds it
@@ -163,7 +163,7 @@ describe('the live view', () => {
       account   0 deposits, each by the holder alone: 0 overlaps
                 0 late writes refused
       orders    no lock server runs
-      Soon one of them is killed."
+      A worker will be killed soon."
     `);
   });
 
@@ -178,7 +178,7 @@ describe('the live view', () => {
     expect(Math.max(...lines.map(({ length }) => length))).toBeLessThanOrEqual(columns);
   });
 
-  it('keeps a long command whole over several rows', () => {
+  it('wraps a long command so that it can still be pasted into a shell', () => {
     const kubeconfig = `/var/folders/${'x'.repeat(60)}/T/leasehold-demo-a1B2c3/kubeconfig`;
     const lines = liveFrame({ ...calm, kubeconfig }, SCREEN, plain);
     expect(lines).toHaveLength(24);
@@ -187,7 +187,7 @@ describe('the live view', () => {
     expect(Math.max(...lines.map(({ length }) => length))).toBeLessThanOrEqual(SCREEN.columns);
   });
 
-  it('paints what it is told to, and no more characters than fit', () => {
+  it('adds colours without changing the text or its width', () => {
     const marked = liveFrame(struck, SCREEN, (colour, text) => `<${colour}>${text}</>`);
     expect(marked.join('\n')).toContain('<red>worker-5</> is frozen and holds it');
     expect(marked.map((line) => line.replaceAll(/<[a-z/]+>/g, '').trimEnd())).toEqual(
@@ -226,20 +226,20 @@ function hint(changes: Partial<Board>, more: Partial<Played> = {}): string {
 }
 
 describe('the page of the demo', () => {
-  it('tells of each worker what it does, and what can be done to it', () => {
+  it("shows each worker's state and buttons", () => {
     expect(cards().join('\n')).toMatchInlineSnapshot(`
-      "worker-1 | waits | frozen at its next write | (Freeze) | (Kill)
-      worker-6 | starts | a new process | (Freeze) | (Kill)
-      worker-3 | frozen | old token 1,114,112 | Go on | Kill
-      worker-4 | waits | next in the queue | Freeze | Kill
+      "worker-1 | waiting | frozen at its next write | (Freeze) | (Kill)
+      worker-6 | starting | a new process | (Freeze) | (Kill)
+      worker-3 | frozen | old token 1,114,112 | Resume | Kill
+      worker-4 | waiting | next in the queue | Freeze | Kill
       worker-5 | has the lock | token 12,845,056 | Freeze | Kill
       last accepted token | 1 | 20 deposits
       lock-server-1 | killed | (Kill)
-      lock-server-2 | serves | Kill"
+      lock-server-2 | serving | Kill"
     `);
   });
 
-  it('tells what to do next, from the freeze to the late write', () => {
+  it('shows a hint for each step from the freeze to the late write', () => {
     const workers = playing.workers.filter(({ state }) => state !== 'frozen');
     const frozenHolder = { ...playing.lock, holder: 'worker-3', state: 'frozen' } as const;
     const deadHolder = { ...playing.lock, holder: 'worker-9', state: 'dead' } as const;
@@ -262,16 +262,16 @@ describe('the page of the demo', () => {
     ];
     expect(hints.join('\n')).toMatchInlineSnapshot(`
       "The demo kills and freezes workers by itself, until you press a button.
-      Freeze a worker, wait until another one has the lock, and let the frozen one go on.
+      Freeze a worker, wait until another one has the lock, and resume the frozen one.
       worker-1 freezes at the worst moment: when it has the lock and is about to write.
       worker-3 is frozen, just before it writes. The lock expires after about 3 s, and the next worker gets it.
-      worker-3 has lost the lock and does not know it. Let it go on: it still writes, with its old token.
+      worker-3 has lost the lock and does not know it. Resume it: it still writes, with its old token.
       The account has refused the late write of worker-2. It would have undone what others wrote meanwhile.
       worker-9 was killed while it had the lock. The lock expires after about 3 s, and the next worker gets it."
     `);
   });
 
-  it('names both tokens when a late write was refused', () => {
+  it('names both tokens when a late write was rejected', () => {
     const refused = { type: 'refused', worker: 'worker-2', fence: 1_114_112n } as const;
     const line = lineOf({ ...refused, what: 'account', highest: 1_179_648n });
     expect(line?.text).toMatchInlineSnapshot(
