@@ -42,7 +42,7 @@ export function orderHooks(modules: ModulesContainer, innermost: object): void {
   } catch (cause) {
     throw new LeaseholdError(
       'INVALID_ARGUMENT',
-      'instrument.instanceDecorator has wrapped Nest's ModulesContainer in a proxy, which breaks a Map: let it return each Map as it is',
+      'instrument.instanceDecorator has wrapped the ModulesContainer in a proxy, which breaks a Map: let it return each Map as it is',
       { cause },
     );
   }
