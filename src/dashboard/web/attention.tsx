@@ -57,7 +57,7 @@ function subjectsOf(trouble: Trouble): readonly Subject[] {
 /** Converts a problem to rows for the search, which then also matches its description. */
 function rowsOf(trouble: Trouble): Row[] {
   const { sentence: who, affected: words } = trouble;
-  return subjectsOf(trouble).map((one) => ({ ...trouble, ...one, who, waiting: 0, words }));
+  return subjectsOf(trouble).map((one): Row => ({ ...trouble, ...one, who, waiting: 0, words }));
 }
 
 function Calm() {
