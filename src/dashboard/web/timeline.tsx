@@ -6,12 +6,12 @@ import { clockText, placed, spanText } from './times.ts';
 
 const MOST_LINES = 50;
 
-/** Who had it when: a strip to see at a glance, and the same in words. */
+/** Shows the history of holders as a bar chart and as a list. */
 export function Timeline({ spans }: { spans: readonly Span[] }) {
   if (spans.length === 0) {
     return (
       <Section title="Timeline">
-        <p class="calm">Nobody has had it since this program was started.</p>
+        <p class="calm">No holder since the dashboard started.</p>
       </Section>
     );
   }
@@ -59,7 +59,7 @@ function Line({ span }: { span: Span }) {
         <b>{printable(who)}</b>{' '}
         {since !== null && `for ${spanText(since, until ?? now.value)}${waited}`}
       </span>
-      <State tone={tone}>{until === null ? 'has it now' : ending}</State>
+      <State tone={tone}>{until === null ? 'current holder' : ending}</State>
     </li>
   );
 }
