@@ -118,6 +118,9 @@ describe('the locks of a lock server', () => {
     expect(await hints('ls', '--kind', 'lock')).toEqual(onServer('ls'));
     const inLease = [`perhaps it is in a Lease: leasehold describe order-99 -n ${namespace}`];
     expect(await hints('describe', 'order-99', '--server', 'orders')).toEqual(inLease);
+    expect(await hints('release', 'order-99', '--server', 'orders', '--force')).toEqual([
+      `perhaps it is in a Lease: leasehold release order-99 --force -n ${namespace}`,
+    ]);
   });
 
   onlyIf(!isEmbedded).test('are not suggested to a user who may not list Leases', async () => {
