@@ -1,8 +1,6 @@
 import { readFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { Agent, type AgentOptions, request } from 'node:https';
-import { connect, type TLSSocket } from 'node:tls';
-import { AnswerReader } from '../src/kube/transport/answer-reader.ts';
 import { formatEntry } from '../src/protocol/entry.ts';
 import { microTime, ROLE_LABEL, type Lease } from '../src/protocol/lease.ts';
 import { HOLDER_PREFIX, parseRecord, QUEUE_PREFIX } from '../src/protocol/record.ts';
@@ -12,37 +10,6 @@ const { KUBERNETES_SERVICE_HOST: host = '', KUBERNETES_SERVICE_PORT: port = '' }
 
 const file = (name: string): string =>
   readFileSync(`/var/run/secrets/kubernetes.io/serviceaccount/${name}`, 'utf8');
-
-/** Requests without Node's client, one after the other on one socket. It has no deadlines, and survives no failure. */
-export class BareSocket {
-  #socket: TLSSocket | undefined;
-  readonly #headers = `host: ${host}\r\nauthorization: Bearer ${file('token').trim()}`;
-  #read: (piece: Buffer) => void = () => undefined;
-
-  send(method: string, path: string, body: string, type = 'json'): Promise<string> {
-    // Only now: the API server closes a connection that begins with silence.
-    const socket = (this.#socket ??= connect({ host, port: Number(port), ca: file('ca.crt') })
-      .setNoDelay()
-      .on('data', (piece: Buffer) => this.#read(piece)));
-    if (socket.destroyed) throw new Error('the API server has closed the connection');
-    const reader = new AnswerReader();
-    return new Promise((resolve, reject) => {
-      this.#read = (piece) => {
-        const answer = reader.read(piece);
-        if (!answer) return;
-        const text = answer.bytes.toString();
-        if (answer.status < 300) resolve(text);
-        else reject(new Error(`${method} ${path}: ${text}`));
-      };
-      const head = `${method} ${path} HTTP/1.1\r\n${this.#headers}\r\ncontent-type: application/${type}\r\ncontent-length: ${String(body.length)}`;
-      socket.write(`${head}\r\n\r\n${body}`, 'latin1');
-    });
-  }
-
-  close(): void {
-    this.#socket?.destroy();
-  }
-}
 
 /**
  * The least that a request to the API server can cost with Node's client: text that is there already is sent

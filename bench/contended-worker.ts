@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Lease } from '../src/protocol/lease.ts';
-import { BareClient, BareSocket, handover, lockLease, queued } from './bare.ts';
+import { BareClient, handover, lockLease, queued } from './bare.ts';
 import { turnMilliseconds } from './player.ts';
 import { monotonic } from '../harness/util/statistics.ts';
 import { serve } from '../harness/process/worker.ts';
 
 const bare = new BareClient();
-const socket = new BareSocket();
+const minimal = new BareClient();
 
 /** What so many processes that want one lock ask of the API server at least: no conflicts, no sessions, no event is parsed. */
 serve({
@@ -18,14 +18,14 @@ serve({
   async contend([name, processes, from, until]: [string, number, number, number]) {
     const path = `${bare.collection}/${name}?timeout=5s`;
     const first = JSON.stringify(lockLease(name, processes - 1));
-    let answer = await socket.send('POST', bare.collection, first);
+    let answer = await minimal.send('POST', bare.collection, first);
     let turns = 0;
     for (let waiter = processes; monotonic() < until; waiter += 1) {
-      await socket.send('PUT', path, handover(JSON.parse(answer) as Lease));
+      await minimal.send('PUT', path, handover(JSON.parse(answer) as Lease));
       if (monotonic() >= from && monotonic() < until) turns += 1;
       // The last holder joins the queue again while the next one works.
       const patch = JSON.stringify({ metadata: { annotations: queued(waiter) } });
-      const joining = socket.send('PATCH', path, patch, 'merge-patch+json');
+      const joining = minimal.send('PATCH', path, patch, 'merge-patch+json');
       [answer] = await Promise.all([joining, sleep(turnMilliseconds)]);
     }
     return turns;
@@ -33,7 +33,7 @@ serve({
 
   stop() {
     bare.close();
-    socket.close();
+    minimal.close();
     return Promise.resolve();
   },
 });

@@ -1,13 +1,13 @@
 import type { Lease } from '../src/protocol/lease.ts';
 import { connect } from '../src/index.ts';
-import { BareClient, BareSocket, lockLease } from './bare.ts';
+import { BareClient, lockLease } from './bare.ts';
 import { monotonic } from '../harness/util/statistics.ts';
 import { serve } from '../harness/process/worker.ts';
 
 const leasehold = await connect();
 const lock = leasehold.lock('cycle');
 const bare = new BareClient();
-const socket = new BareSocket();
+const minimal = new BareClient();
 const body = JSON.stringify(lockLease('bare'));
 
 /** Each takes a lock and gives it back. */
@@ -22,10 +22,10 @@ const ways = {
   },
   /** What no safe lock can do without: a late DELETE must neither hang nor remove the lock of somebody else. */
   async least(): Promise<void> {
-    const created = await socket.send('POST', `${bare.collection}?timeout=5s`, body);
+    const created = await minimal.send('POST', `${bare.collection}?timeout=5s`, body);
     const { uid, resourceVersion } = (JSON.parse(created) as Lease).metadata;
     const condition = JSON.stringify({ preconditions: { uid, resourceVersion } });
-    await socket.send('DELETE', `${bare.collection}/bare?timeout=5s`, condition);
+    await minimal.send('DELETE', `${bare.collection}/bare?timeout=5s`, condition);
   },
 };
 
@@ -63,6 +63,6 @@ serve({
   async stop() {
     await leasehold.close();
     bare.close();
-    socket.close();
+    minimal.close();
   },
 });

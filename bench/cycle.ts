@@ -34,7 +34,7 @@ export async function measure(): Promise<Figure[]> {
       atMost: 0.78,
       ...overBare(costs, 'ours', 'processor time of the client for them'),
     },
-    { name: 'least', ...overBare(times, 'least', 'only the requests of a safe lock, on a socket') },
+    { name: 'least', ...overBare(times, 'least', 'only the requests of a safe lock') },
     { name: 'leastProcessor', ...overBare(costs, 'least', 'processor time for those') },
   ];
 }

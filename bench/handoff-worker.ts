@@ -1,12 +1,12 @@
 import type { Lease } from '../src/protocol/lease.ts';
 import { connect, type Held } from '../src/index.ts';
-import { BareClient, BareSocket, handover, lockLease } from './bare.ts';
+import { BareClient, handover, lockLease } from './bare.ts';
 import { monotonic } from '../harness/util/statistics.ts';
 import { serve } from '../harness/process/worker.ts';
 
 const leasehold = await connect();
 const bare = new BareClient();
-const socket = new BareSocket();
+const minimal = new BareClient();
 const held = new Map<string, Held>();
 const granted = new Map<string, Promise<number>>();
 const puts = new Map<string, { bare: string; least: string }>();
@@ -42,7 +42,7 @@ serve({
     const versions: string[] = [];
     for (const name of names) {
       const body = JSON.stringify(lockLease(name, 1));
-      const lease = JSON.parse(await socket.send('POST', bare.collection, body)) as Lease;
+      const lease = JSON.parse(await minimal.send('POST', bare.collection, body)) as Lease;
       const { managedFields: _, ...metadata } = lease.metadata;
       const next = { ...lease, metadata, spec: { ...lease.spec, holderIdentity: 'next' } };
       puts.set(name, { bare: JSON.stringify(next), least: handover(lease) });
@@ -70,13 +70,13 @@ serve({
   /** The write of a real handover, as text that is there already. */
   putLeast(name: string) {
     const start = monotonic();
-    void socket.send('PUT', `${bare.collection}/${name}?timeout=5s`, puts.get(name)?.least ?? '');
+    void minimal.send('PUT', `${bare.collection}/${name}?timeout=5s`, puts.get(name)?.least ?? '');
     return start;
   },
 
   async stop() {
     await leasehold.close();
     bare.close();
-    socket.close();
+    minimal.close();
   },
 });

@@ -22,8 +22,6 @@ interface Address {
 export class Endpoint {
   readonly secure: boolean;
   readonly address: Address;
-  /** The header of that name. */
-  readonly host: string;
   readonly #access: ClusterAccess;
   readonly #clock: Clock;
   readonly #prefix: string;
@@ -42,7 +40,6 @@ export class Endpoint {
       // A final dot only matters for DNS.
       servername: isIP(host) === 0 ? host.replace(/\.$/, '') : '',
     };
-    this.host = url.host;
     this.#prefix = (access.forwarding ? url.origin : '') + url.pathname.replace(/\/$/, '');
   }
 

@@ -1,5 +1,6 @@
 import type { Readable } from 'node:stream';
-import { MOST_ANSWER_BYTES } from './answer-reader.ts';
+
+const MAX_RESPONSE_BYTES = 64 * 1024 * 1024;
 
 /** Reads all bytes of an answer. Returns an Error if it breaks off or is too large. */
 export function readBody(answer: Readable): Promise<Buffer | Error> {
@@ -10,7 +11,7 @@ export function readBody(answer: Readable): Promise<Buffer | Error> {
     answer.on('data', (chunk: Buffer) => {
       chunks.push(chunk);
       size += chunk.length;
-      if (size > MOST_ANSWER_BYTES) answer.destroy(new Error('the answer is too large'));
+      if (size > MAX_RESPONSE_BYTES) answer.destroy(new Error('the answer is too large'));
     });
     answer.on('error', settle);
     answer.on('end', () => {

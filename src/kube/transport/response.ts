@@ -1,7 +1,18 @@
+import type { IncomingHttpHeaders } from 'node:http';
 import { unlessThrown } from '../../util/errors.ts';
 import { isObject } from '../../util/json-fields.ts';
-import type { AnswerHeaders } from './answer-reader.ts';
 import type { Outcome, Refused } from '../outcome.ts';
+
+export type ResponseHeaders = Pick<
+  IncomingHttpHeaders,
+  'date' | 'location' | 'retry-after' | 'warning'
+>;
+
+export interface HttpResponse {
+  readonly status: number;
+  readonly headers: ResponseHeaders;
+  readonly bytes: Buffer;
+}
 
 interface StatusBody {
   kind?: unknown;
@@ -22,7 +33,7 @@ const MAX_TEXT_BYTES = 16_384;
  * Reads the outcome of a request from its HTTP answer. Only refusals of the API server itself count, as the 404 of a proxy
  * does not prove that a Lease is missing. They are `Status` objects, except for 429.
  */
-export function readAnswer<T>(status: number, headers: AnswerHeaders, bytes: Buffer): Outcome<T> {
+export function readAnswer<T>(status: number, headers: ResponseHeaders, bytes: Buffer): Outcome<T> {
   const retryAfter = retryAfterOf(headers);
   const body = unlessThrown((): unknown => JSON.parse(bytes.toString('utf8')));
   if (status >= 200 && status < 300 && isObject(body)) {
@@ -61,7 +72,7 @@ export function isRedirect(status: number | undefined): boolean {
 }
 
 /** Omits the query and the user info: login pages put secrets there, and values that differ in every response. */
-function redirectTarget({ location = '' }: AnswerHeaders): string {
+function redirectTarget({ location = '' }: ResponseHeaders): string {
   const target = location
     .replace(/[?#].*/s, '')
     .replace(/\/\/[^/]*@/, '//')
@@ -79,7 +90,7 @@ function causesOf({ details }: StatusBody): Refused['causes'] {
 }
 
 /** The pause that the server asks for: milliseconds. The API server sends whole seconds, never a date. */
-function retryAfterOf(headers: AnswerHeaders): number | undefined {
+function retryAfterOf(headers: ResponseHeaders): number | undefined {
   const text = headers['retry-after'] ?? '';
   if (!/^[0-9]+$/.test(text) || Number(text) === 0) return undefined;
   return Math.min(MOST_RETRY_AFTER_MS, Number(text) * 1_000);

@@ -42,7 +42,7 @@ export const MOST_SOCKETS: Record<Lane, number> = {
 };
 
 /** Shorter than the minutes after which API servers and load balancers drop idle connections. */
-export const IDLE_SOCKET_MS = 55_000;
+const IDLE_SOCKET_MS = 55_000;
 export const TCP_KEEP_ALIVE_MS = 15_000;
 
 /** Node's agents have this method, and its types lack it. */
@@ -54,7 +54,7 @@ interface Queue {
 export class Sockets {
   readonly #agents = new Map<Lane, HttpAgent>();
   /** Agents of the previous settings, whose requests may still end. */
-  #former: readonly HttpAgent[] = [];
+  #former: readonly (readonly [Lane, HttpAgent])[] = [];
   readonly #access: ClusterAccess;
   readonly #clock: Clock;
   #tls: AgentOptions;
@@ -71,6 +71,8 @@ export class Sockets {
     let agent = this.#agents.get(lane);
     if (!agent) {
       agent = this.#outliving(this.#create(lane));
+      // The agent serves one server. Node's pool key would concatenate all certificates for every request.
+      agent.getName = () => lane;
       this.#agents.set(lane, agent);
     }
     return agent;
@@ -83,14 +85,16 @@ export class Sockets {
   }
 
   close(): void {
-    for (const agent of [...this.#former, ...this.#agents.values()]) agent.destroy();
+    for (const [, agent] of [...this.#former, ...this.#agents]) agent.destroy();
     this.#agents.clear();
   }
 
   #change(tls: AgentOptions): void {
-    for (const agent of this.#former) agent.destroy();
-    this.#former = [...this.#agents.values()];
-    for (const agent of this.#former) dropIdle(agent);
+    // Requests in flight may finish. Watches have no deadline, so the second change closes them.
+    const busy = this.#former.filter(([lane, agent]) => lane !== 'watches' && isBusy(agent));
+    for (const entry of this.#former) if (!busy.includes(entry)) entry[1].destroy();
+    this.#former = [...busy, ...this.#agents];
+    for (const [, agent] of this.#former) dropIdle(agent);
     this.#agents.clear();
     this.#tls = tls;
   }
@@ -123,6 +127,10 @@ export class Sockets {
     if (this.#access.agent) return this.#access.agent(options);
     return isSecure ? new builtins.https.Agent(options) : new builtins.http.Agent({ ...options });
   }
+}
+
+function isBusy({ sockets }: HttpAgent): boolean {
+  return Object.keys(sockets).length > 0;
 }
 
 function dropIdle({ freeSockets }: HttpAgent): void {

@@ -1,12 +1,10 @@
 import { asError, isError } from '../../util/errors.ts';
 import { pause, type Clock } from '../../util/clock.ts';
-import { ProxyConnections } from './proxy-connections.ts';
-import { readAnswer } from './response.ts';
-import type { Answer, AnswerHeaders } from './answer-reader.ts';
+import { readAnswer, type HttpResponse, type ResponseHeaders } from './response.ts';
 import { MOST_SOCKETS, Sockets, type ClusterAccess, type Lane } from './sockets.ts';
 import { Endpoint, type RequestHeaders } from './endpoint.ts';
 import { unanswered, type Outcome, type Unknown } from '../outcome.ts';
-import { RequestConnections, type Cancel, type HttpRequest } from './request-connections.ts';
+import { sendRequest, type Cancel, type HttpRequest } from './send-request.ts';
 import { Turns } from './turns.ts';
 import { WatchConnections } from './watch-connections.ts';
 import type { WatchStream } from '../informer/watch-stream.ts';
@@ -58,7 +56,6 @@ export class Transport implements Requests {
   readonly #sockets: Sockets;
   readonly #turns: Record<Lane, Turns>;
   readonly #endpoint: Endpoint;
-  readonly #connections: RequestConnections | ProxyConnections;
   readonly #watches: WatchConnections;
 
   /** @param limit - milliseconds that a request may take at most, whatever its own deadline */
@@ -72,9 +69,6 @@ export class Transport implements Requests {
       watches: new Turns(MOST_SOCKETS.watches, clock),
     };
     this.#endpoint = new Endpoint(access, clock);
-    this.#connections = access.agent
-      ? new ProxyConnections(this.#endpoint, this.#sockets)
-      : new RequestConnections(access, this.#endpoint, clock);
     this.#watches = new WatchConnections(access, this.#endpoint, this.#sockets, clock, this.#heed);
   }
 
@@ -116,7 +110,6 @@ export class Transport implements Requests {
 
   close(): void {
     this.#watches.close();
-    this.#connections.close();
     this.#sockets.close();
   }
 
@@ -157,18 +150,18 @@ export class Transport implements Requests {
     const rendered = this.#render(request, headers, left);
     // What follows a line break would be another request.
     if (/[^\x21-\x7e]/.test(rendered.path)) return notSent('the path has an unescaped character');
-    const { promise, resolve } = Promise.withResolvers<Answer | Unknown>();
+    const { promise, resolve } = Promise.withResolvers<HttpResponse | Unknown>();
     const lane = request.lane ?? 'requests';
     let cancel: Cancel;
     try {
-      cancel = this.#connections.send(lane, rendered, resolve);
+      cancel = sendRequest(this.#endpoint, this.#sockets.agent(lane), rendered, resolve);
     } catch (error) {
       // Such as a certificate that OpenSSL cannot read.
       return notSent(asError(error));
     }
     const cancelTimer = this.#clock.schedule(left, () => {
       cancel(new Error('no answer before the deadline'));
-      this.#connections.dropIdle(lane);
+      this.#sockets.dropIdle(lane);
     });
     const abort = (): void => cancel(new Error('aborted'));
     request.signal?.addEventListener('abort', abort, { once: true });
@@ -177,7 +170,7 @@ export class Transport implements Requests {
     request.signal?.removeEventListener('abort', abort);
     if ('kind' in answer) {
       // A load balancer that closed this connection has probably closed all idle ones.
-      if (isStaleSocket(answer)) this.#connections.dropIdle(lane);
+      if (isStaleSocket(answer)) this.#sockets.dropIdle(lane);
       return answer;
     }
     this.#endpoint.onStatus(answer.status);
@@ -199,7 +192,7 @@ export class Transport implements Requests {
     };
   }
 
-  readonly #heed = ({ warning }: AnswerHeaders): void => {
+  readonly #heed = ({ warning }: ResponseHeaders): void => {
     if (warning === undefined) return;
     for (const text of warningsIn(warning)) this.onWarning(text);
   };

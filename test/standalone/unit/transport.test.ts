@@ -1,6 +1,8 @@
 import { createServer, type ServerResponse } from 'node:http';
-import type { Socket } from 'node:net';
+import { createServer as createHttpsServer } from 'node:https';
+import { createServer as createTcpServer, type Socket } from 'node:net';
 import { expect, it } from 'vitest';
+import { createServingCertificate } from '../../../src/util/certificates.ts';
 import { LeaseholdError } from '../../../src/util/errors.ts';
 import { MOST_SOCKETS } from '../../../src/kube/transport/sockets.ts';
 import { errorOf } from '../../../src/kube/status-error.ts';
@@ -191,4 +193,47 @@ it('tells of the warnings of an API server, for requests and watches', async () 
   expect(warnings).toEqual(both);
   await transport.openWatch('/leases', {}, 10_000, new AbortController().signal);
   expect(warnings).toEqual([...both, ...both]);
+});
+
+it('reports a write as unsent if the TLS handshake does not finish before the deadline', async () => {
+  const port = await listen(createTcpServer());
+  const transport = transportTo(undefined, {
+    server: `https://127.0.0.1:${String(port)}`,
+    tls: { rejectUnauthorized: false },
+  });
+  const outcome = await transport.request({ method: 'PUT', path: '/x', body: {}, deadline: 300 });
+  expect(outcome).toMatchObject({ kind: 'unknown', sent: false });
+});
+
+it('reports a write as sent if a new TLS connection is reset after the handshake', async () => {
+  const { ca, certificate, key } = createServingCertificate(Date.now(), 'test');
+  const server = createHttpsServer({ cert: certificate, key }, ({ socket }) => socket.destroy());
+  const transport = transportTo(undefined, {
+    server: `https://127.0.0.1:${String(await listen(server))}`,
+    tls: { ca },
+  });
+  const outcome = await transport.request({ method: 'PUT', path: '/x', body: {} });
+  expect(outcome).toMatchObject({ kind: 'unknown', sent: true });
+});
+
+it('a request in flight survives repeated changes of the TLS settings', async () => {
+  const slow = Promise.withResolvers<ServerResponse>();
+  const server = createServer(({ method }, response) => {
+    if (method === 'PUT') slow.resolve(response);
+    else response.end('{}');
+  });
+  let tls = {};
+  const transport = transportTo(await listen(server), {
+    get tls() {
+      return tls;
+    },
+  });
+  const write = transport.request({ method: 'PUT', path: '/x', body: {} });
+  const response = await slow.promise;
+  for (let change = 0; change < 3; change += 1) {
+    tls = {};
+    await transport.request({ method: 'GET', path: '/x' });
+  }
+  response.end('{}');
+  expect(await write).toMatchObject({ kind: 'done' });
 });

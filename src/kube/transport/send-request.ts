@@ -1,0 +1,78 @@
+import type { Agent, IncomingMessage } from 'node:http';
+import type { Socket } from 'node:net';
+import { isError } from '../../util/errors.ts';
+import { unanswered, type Unknown } from '../outcome.ts';
+import type { Endpoint, RequestHeaders } from './endpoint.ts';
+import { forgetful, readBody } from './read-body.ts';
+import type { HttpResponse } from './response.ts';
+
+export interface HttpRequest {
+  readonly method: string;
+  /** Includes the query string. */
+  readonly path: string;
+  /** Shared between requests: do not modify. */
+  readonly headers: RequestHeaders;
+  readonly contentType: string;
+  readonly body: string | undefined;
+}
+
+/** Aborts a request that is in flight. */
+export type Cancel = (reason: Error) => void;
+
+/** TLS sockets have `secureConnecting`, which is missing from Node's types. */
+type MaybeTlsSocket = Socket & { readonly secureConnecting?: boolean };
+
+/**
+ * Sends one request with Node's HTTP client, and calls `settle` exactly once.
+ *
+ * A failure has `sent: false` only if the request never had an established connection. Every later failure has `sent: true`,
+ * including a reset of a reused keep-alive socket, because the server may have received the request.
+ */
+export function sendRequest(
+  endpoint: Endpoint,
+  agent: Agent,
+  request: HttpRequest,
+  settle: (result: HttpResponse | Unknown) => void,
+): Cancel {
+  // With a string body, Node would write the headers as UTF-8 instead of Latin-1.
+  const body = request.body === undefined ? undefined : Buffer.from(request.body);
+  // Not a raw header array, which is faster: instrumentation of `node:http` may expect an object.
+  const headers = body
+    ? {
+        ...request.headers,
+        'content-type': request.contentType,
+        'content-length': String(body.length),
+      }
+    : request.headers;
+  const call = endpoint.call(request.method, request.path, headers, agent);
+  const finish = forgetful(settle);
+  let sent = false;
+  const fail = (error: Error): void => {
+    finish(unanswered(Object.assign(error, { reused: call.reusedSocket }), sent));
+  };
+  // Node emits this event before it writes any byte of the request to the socket.
+  call.on('socket', (socket: MaybeTlsSocket) => {
+    if (!call.reusedSocket) socket.setNoDelay(true);
+    if (!socket.connecting && socket.secureConnecting !== true) sent = true;
+    else socket.once(endpoint.secure ? 'secureConnect' : 'connect', () => (sent = true));
+  });
+  call.on('error', fail);
+  // Node emits no error for an unexpected protocol upgrade (101).
+  call.on('upgrade', (_, socket) => {
+    socket.destroy();
+    fail(new Error('the server responded with a protocol upgrade'));
+  });
+  call.on('response', (response) => void readResponse(response).then(finish));
+  call.end(body);
+  return (reason) => {
+    call.destroy(reason);
+    // Node emits no error for a request that it has already destroyed.
+    fail(reason);
+  };
+}
+
+async function readResponse(response: IncomingMessage): Promise<HttpResponse | Unknown> {
+  const bytes = await readBody(response);
+  if (isError(bytes)) return unanswered(bytes);
+  return { status: response.statusCode ?? 0, headers: response.headers, bytes };
+}
