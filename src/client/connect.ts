@@ -5,7 +5,6 @@ import type { Observer } from '../util/events.ts';
 import { onceEach } from '../util/once-each.ts';
 import { sharedByCopies } from '../util/shared.ts';
 import { Principal } from '../kube/principal.ts';
-import { rehearse } from '../primitives/election/rehearsal.ts';
 import { ANY_CONTAINER } from '../protocol/lease.ts';
 import { logTo, warnOfSurprise } from './log.ts';
 import { fanOut } from './observers.ts';
@@ -21,9 +20,6 @@ import type { ConnectOptions } from './options.ts';
 import { checkPermissions } from './check-permissions.ts';
 import { ENDING_SIGNALS, releaseOnSignals } from './release-on-signals.ts';
 import { VERSION, checkRuntime } from './version.ts';
-
-/** By then a candidate without rivals leads, and one that waits for a leader has time for it. */
-const REHEARSE_AFTER_MS = 250;
 
 /**
  * Connects to the API server of this Pod, or of a kubeconfig.
@@ -81,12 +77,6 @@ export async function connectTo(
     const identity = { ...own, container: isForOthers ? ANY_CONTAINER : ownContainer(own) };
     const announcement = announcementOf(process.env, cluster);
     let stopListening = (): void => undefined;
-    let cancelRehearsal = (): void => undefined;
-    const onElection = (): void => {
-      // Only for speed, so errors do not matter.
-      const task = (): void => void rehearse(clock).catch(() => undefined);
-      cancelRehearsal = clock.schedule(REHEARSE_AFTER_MS, task);
-    };
     const leasehold = new Leasehold(
       transport,
       { clock, random: Math.random, observe },
@@ -96,7 +86,6 @@ export async function connectTo(
         ttl,
         restAfter,
         isPermitted,
-        onElection,
         untilAllClosed,
         principal: new Principal(claims?.uid),
         announcer: announcement,
@@ -104,7 +93,6 @@ export async function connectTo(
       },
       () => {
         stopListening();
-        cancelRehearsal();
         announcement?.close();
       },
     );

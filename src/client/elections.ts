@@ -29,7 +29,6 @@ interface ElectionsContext {
   readonly locks: Locks;
   readonly identity: string;
   readonly container: string | undefined;
-  readonly onElection: (() => void) | undefined;
 }
 
 interface Known {
@@ -76,8 +75,7 @@ export class Elections {
 
   #create(name: LeaseName, settings: ElectionSettings): Election {
     const { api, parts, works, status, principal, container } = this.#context;
-    const { announcer = SILENT, locks, onElection } = this.#context;
-    if (this.#elections.size === 0 && !this.#closed) onElection?.();
+    const { announcer = SILENT, locks } = this.#context;
     const keepListed = candidateList({ parts, locks });
     const context = { api, parts, name, status, principal, announcer, keepListed, container };
     const election = new Election(context, works, settings);

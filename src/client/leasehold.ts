@@ -97,7 +97,6 @@ export class Leasehold implements AsyncDisposable {
       isPermitted?: boolean;
       principal?: Principal;
       announcer?: Announcer | undefined;
-      onElection?: () => void;
       /** Connects it to lock servers; by TLS if undefined. */
       network?: Network;
       /** Resolves when this client is closed, and others that would be interrupted by the end of the process. */
@@ -105,7 +104,7 @@ export class Leasehold implements AsyncDisposable {
     },
     onClosed: () => void,
   ) {
-    const { namespace, identity, ttl, restAfter, isPermitted, announcer, onElection } = settings;
+    const { namespace, identity, ttl, restAfter, isPermitted, announcer } = settings;
     const { principal = new Principal(), untilAllClosed = (closing: Promise<void>) => closing } =
       settings;
     this.namespace = namespace;
@@ -142,7 +141,7 @@ export class Leasehold implements AsyncDisposable {
     };
     this.#context = context;
     this.#locks = new Locks(context);
-    const forElections = { principal, announcer, locks: this.#locks, onElection };
+    const forElections = { principal, announcer, locks: this.#locks };
     this.#elections = new Elections({ ...context, ...forElections, container: identity.container });
     this.#groups = new Groups(context);
     this.#shards = new AllShards(context);
