@@ -15,16 +15,22 @@ import type { Lease } from '../protocol/lease.ts';
 import type { Cluster, ClusterChoice, Overrides } from '../kube/cluster.ts';
 import { leasePath, sealed } from './sealed-lease.ts';
 
-/** Names the directory in which a supervisor expects announcements: `<its process id>:<directory>`. */
+/**
+ * Environment variable with the directory in which a supervisor expects announcement files:
+ * `<supervisor pid>:<directory>`.
+ */
 export const SUPERVISOR_VARIABLE = 'LEASEHOLD_SUPERVISOR';
 
-/** Size of the header. After it the file has slots, each with one line of JSON at its start. A free slot is empty. */
+/**
+ * Size of the file header. Fixed-size slots follow it; each starts with one line of JSON, which is empty in a free
+ * slot.
+ */
 export const HEADER_BYTES = 8_192;
 export const SLOT_BYTES = 1_024;
-/** A larger Lease is not stored. The supervisor reads it from the API server. */
+/** Larger Leases are not cached on disk; the supervisor reads them from the API server instead. */
 const MOST_LEASE_CHARACTERS = 65_536;
 
-/** The header: the process, and how to reach its API server. */
+/** The file header: identifies the process and its API server. */
 export interface AnnouncedProcess extends ClusterChoice, Overrides {
   readonly pid: number;
   readonly parent: number;
@@ -44,7 +50,10 @@ export type AnnouncedItem =
     }
   | ({ readonly kind: 'term' } & AnnouncedTerm);
 
-/** The announcements for `leasehold run`, if this process runs under it and can write them. */
+/**
+ * Creates the announcement file for `leasehold run`. Returns undefined if this process is not supervised or cannot
+ * write the file.
+ */
 export function announcementOf(env: NodeJS.ProcessEnv, cluster: Cluster): Announcement | undefined {
   const [, directory] = /^\d+:(.+)$/s.exec(env[SUPERVISOR_VARIABLE] ?? '') ?? [];
   if (directory === undefined || !cluster.choice) return undefined;
@@ -77,8 +86,8 @@ export function pidNamespace(): string | undefined {
 }
 
 /**
- * A file with everything that a supervisor must release if this process dies. A write to the page
- * cache takes microseconds, never waits, and survives the process.
+ * A file that lists everything the supervisor must release if this process dies. A write to the page cache takes
+ * microseconds, never blocks, and survives the process.
  */
 export class Announcement implements Announcer {
   readonly #path: string;
@@ -154,13 +163,13 @@ export class Announcement implements Announcer {
     try {
       writeSync(this.#file, text, position);
     } catch {
-      // The disk is full or the supervisor is gone. Incomplete announcements are useless, so locks
-      // are left to the TTL.
+      // The disk is full or the supervisor is gone. An incomplete file is useless, so delete it; after a crash, the
+      // locks then expire by TTL.
       this.#end(true);
     }
   }
 
-  /** An item that is longer than a slot is left to the TTL. */
+  /** An item that does not fit into a slot is omitted; after a crash, it expires by TTL. */
   #put(slots: Map<string, number>, key: string, item: AnnouncedItem): void {
     const text = line(item);
     if (Buffer.byteLength(text) > SLOT_BYTES) {
@@ -186,7 +195,7 @@ export class Announcement implements Announcer {
     try {
       rmSync(leasePath(this.#path, slot), { force: true });
     } catch {
-      // The old content stays. It may be outdated.
+      // The file keeps its old content, which may be stale.
     }
   }
 

@@ -2,17 +2,24 @@ import { pause, type Clock } from '../util/clock.ts';
 import { isInsideWork } from '../util/works.ts';
 import { checkCall } from './known-options.ts';
 
-/** Work that waits for the answer cannot end without it, and `close` waits for the work: so it comes soon. */
+/**
+ * Maximum delay for calls made inside work (a `run` callback). It is short because the work waits for the result while
+ * `close` waits for the work.
+ */
 const INSIDE_WORK_MS = 500;
-/** Work may also wait for a call that was made outside of it, which is not visible here. */
+/**
+ * Maximum delay for other calls. A limit is needed because work may be waiting for such a call, too, which cannot be
+ * detected here.
+ */
 const OUTSIDE_MS = 5_000;
 
 type Method = (...words: unknown[]) => unknown;
 type Observed = AsyncGenerator<unknown, void, undefined>;
 
 /**
- * Passes results of the client's calls on. An unhandled rejection ends the process, and others then wait a TTL for
- * what it holds. So while the client closes, rejections are held back until everything is released.
+ * Wraps the client's objects to delay the results of their methods during shutdown. An unhandled rejection would exit
+ * the process, and other processes would then wait a full TTL for its locks. So while the client is closing, rejections
+ * are delayed until everything is released.
  */
 export class Answers {
   readonly #clock: Clock;
@@ -30,11 +37,11 @@ export class Answers {
   }
 
   /**
-   * Wraps an object so that the results of its methods pass through here. The same object always
-   * has the same wrapper.
+   * Wraps an object so that the results of its methods pass through this class. Returns the same wrapper for the same
+   * object.
    *
-   * @param endsWithClient - its `run` goes on until the client is closed, so its success is held
-   * back, too: the program may end after it
+   * @param endsWithClient - whether the object's `run` lasts until the client is closed. Its success is then delayed,
+   *   too, because the program may exit right after it
    */
   of<T extends object>(one: T, { endsWithClient = false } = {}): T {
     const known = this.#passedOn.get(one);
@@ -44,7 +51,10 @@ export class Answers {
     return passedOn;
   }
 
-  /** The same for an object that nobody asks for again: millions of them in a weak map slow the garbage collector. */
+  /**
+   * Like {@link wrap}, but does not cache the wrapper. For short-lived objects: millions of WeakMap entries slow the
+   * garbage collector.
+   */
   ofNew<T extends object>(one: T, { endsWithClient = false } = {}): T {
     const get = (_: T, key: string | symbol): unknown => {
       // Use the object itself, as its methods and getters read private fields.
@@ -58,7 +68,7 @@ export class Answers {
         if (!(answer instanceof Promise)) return answer;
         return this.#passOn(answer, isInside, endsWithClient && key === 'run');
       };
-      // A proxy keeps the properties of the method, such as the calls that a spy of a test has recorded.
+      // A proxy preserves the method's properties, such as the calls recorded by a test spy.
       return new Proxy(value as Method, { apply });
     };
     return new Proxy<T>(one, { get });
@@ -75,7 +85,7 @@ export class Answers {
     }
   }
 
-  /** An observation also ends when the client closes. */
+  /** Like `#forward`, for the iterator of `observe()`, which also ends when the client closes. */
   async *#passAllOn(observed: Observed, isInside: boolean): Observed {
     try {
       yield* observed;
@@ -86,7 +96,9 @@ export class Answers {
     if (!isInside) await this.#mayEnd(OUTSIDE_MS);
   }
 
-  /** Resolves when the process may end. */
+  /**
+   * While the client is closing, waits until everything is released, or until `limit` ms after the start of `close`.
+   */
   async #mayEnd(limit: number): Promise<void> {
     if (this.#closingSince === undefined) return;
     const left = this.#closingSince + limit - this.#clock.now();

@@ -19,11 +19,11 @@ interface RulesReview {
 }
 
 /**
- * Checks whether all permissions for locks exist, before the first lock. Sends one SelfSubjectRulesReview, and one
- * SelfSubjectAccessReview for each verb that it does not list, as some authorizers cannot list rules.
+ * Checks that the client has all permissions that locks need. Sends one SelfSubjectRulesReview. Some authorizers cannot
+ * list rules, so it also sends one SelfSubjectAccessReview for each verb that is not listed.
  *
- * @param mayTryAgain - called after a failure; resolves with `true` when it is time to retry
- * @returns whether the permissions surely exist
+ * @param shouldRetry - called after a failure; resolves with `true` when it is time to retry
+ * @returns whether the permissions are known to exist
  * @throws LeaseholdError `FORBIDDEN` with the rule to add; `API_UNREACHABLE`, `UNAUTHORIZED`
  */
 export async function checkPermissions(

@@ -42,11 +42,14 @@ export async function connect(options: ConnectOptions = {}): Promise<Leasehold> 
   return connectTo(() => openCluster(options), options);
 }
 
-/** What only commands of leasehold say about their client. */
+/** Client options that only the leasehold CLI sets. */
 export interface Purpose {
-  /** How to connect to lock servers; by TLS if undefined. */
+  /** Creates the transport to lock servers. The default is direct TLS. */
   readonly networkOf?: (cluster: Cluster) => Network;
-  /** Whether it holds and leads for other programs, which rely on its answers also after its death. */
+  /**
+   * Whether the client holds locks and leadership on behalf of other programs, which may still rely on them after this
+   * process has died.
+   */
   readonly isForOthers?: boolean;
 }
 
@@ -108,8 +111,8 @@ export async function connectTo(
 }
 
 /**
- * Resolves when this client is closed, and all others that are closing at that time. The caller may
- * end the process, which would interrupt them.
+ * Resolves when this client, and all other clients that are closing at that time, are closed. The caller may then exit
+ * the process without interrupting any of them.
  */
 async function untilAllClosed(closing: Promise<void>): Promise<void> {
   const closings = sharedByCopies('closings', () => new Set<Promise<void>>());
@@ -117,7 +120,7 @@ async function untilAllClosed(closing: Promise<void>): Promise<void> {
   await closing;
   closings.delete(closing);
   await Promise.all(closings);
-  // Give the signal handler that closes them the first chance to end the process, with the right status.
+  // Let the signal handler that closed the clients exit the process first, so that the exit status is correct.
   await setImmediate();
 }
 
@@ -126,7 +129,10 @@ function defaultConnectTimeout(): Duration {
   return process.env.KUBERNETES_SERVICE_HOST === undefined ? 0 : '30s';
 }
 
-/** The end of this container proves the end of this process. */
+/**
+ * Returns the name of this process's container. The operator treats the termination of that container as proof that
+ * this process is dead.
+ */
 function ownContainer({ owner }: Identity): string | undefined {
   return owner && containerOf(process.env, readMounts(), owner.uid);
 }

@@ -47,7 +47,7 @@ export class Elections {
     this.#context = context;
   }
 
-  /** The election of this name; the same object for the same name. */
+  /** Returns the election with this name, and the same object for the same name. */
   election(name: string, options: ElectionOptions): Election {
     const leased = leaseName(name);
     let known = this.#elections.get(leased.lease);
@@ -79,7 +79,7 @@ export class Elections {
     const keepListed = candidateList({ parts, locks });
     const context = { api, parts, name, status, principal, announcer, keepListed, container };
     const election = new Election(context, works, settings);
-    // It then refuses all calls.
+    // After `close`, a new election rejects all calls.
     if (this.#closed) void election.close();
     return election;
   }
@@ -90,7 +90,10 @@ function namesOf(options: ElectionOptions): (keyof ElectionOptions)[] {
   return names.filter((name) => options[name] !== undefined);
 }
 
-/** Settings that can be compared. Functions cannot: each call may make its own. */
+/**
+ * Returns settings that can be compared with `===`. The health check is reduced to a boolean, as each call may pass a
+ * new closure.
+ */
 function comparable(settings: ElectionSettings) {
   return { ...settings, health: settings.health !== undefined };
 }
@@ -101,10 +104,13 @@ function differs(name: string, options: readonly string[]): LeaseholdError {
   );
 }
 
-/** After a refusal, which is mostly for good. */
+/** Retry delay after an error. It is long because such errors are usually permanent. */
 const RETRY_MS = 60_000;
 
-/** The list of candidates is a lock that they all share: each has an entry in it, which ends with its process. */
+/**
+ * Keeps a candidate in the candidate list. The list is a shared lock that all candidates hold, so an entry ends with
+ * its process.
+ */
 export function candidateList({ parts, locks }: { parts: Parts; locks: Locks }): KeepListed {
   return async (election, candidate, signal) => {
     const more = candidateFields(candidate);
@@ -113,7 +119,7 @@ export function candidateList({ parts, locks }: { parts: Parts; locks: Locks }):
     while (!signal.aborted) {
       try {
         const held = await list.acquire({ signal });
-        // Nobody waits for this lock, so that nobody else looks for entries of dead processes.
+        // This lock never has waiters, which would normally remove the entries of dead processes.
         const cleaned = locks.removeDead(name, signal).catch(() => undefined);
         await firstAbort(held.signal, signal);
         await Promise.all([held.release(), cleaned]);

@@ -7,18 +7,24 @@ import { errorOf, isTemporary, retryAfterOf } from '../kube/status-error.ts';
 /** Resolves with `true` when it is time to retry, and with `false` if a retry is useless. */
 export type TryAgain = (outcome: Failure) => Promise<boolean>;
 
-/** The API server may learn of a new token a little later. A token that is refused for longer is wrong. */
+/**
+ * How long to retry a 401. The API server may need a moment to accept a new token; after this time, the token is
+ * considered invalid.
+ */
 const REFUSED_MS = 5_000;
 const FIRST_RETRY_MS = 100;
 const MOST_RETRY_MS = 2_000;
 /**
- * Errors of Node that a retry cannot solve: a wrong address, or a wrong certificate. A certificate
- * that is not valid yet may be fine, as the clock of a new machine may be wrong.
+ * Node error codes that a retry cannot fix: a wrong address or a wrong certificate. A certificate that is not yet valid
+ * is retried, because the clock of a new machine may still be wrong.
  */
 const LASTING =
   /^(ENOTFOUND|EPROTO|HPE_|ERR_TLS_|ERR_SSL_|UNABLE_TO_|(?!CERT_NOT_YET_VALID).*CERT)/;
 
-/** Decides about retries of a client's first request: in a new Pod, the network may start after the application. */
+/**
+ * Returns the retry policy for a client's first request. In a new Pod, the network may become ready after the
+ * application starts.
+ */
 export function untilReached(
   { clock, observe }: { readonly clock: Clock; readonly observe: Observer },
   limit = Infinity,
@@ -48,7 +54,8 @@ export function notReached(outcome: Failure): LeaseholdError {
 
 function isLasting(outcome: Failure): boolean {
   if (outcome.kind === 'refused') return false;
-  // Another program may answer at this address. But an error of a server or proxy may pass soon.
+  // A status below 500 means that the address belongs to another service. A 5xx from a server or proxy may be
+  // transient.
   if (outcome.status !== undefined) return outcome.status < 500;
   const { code } = (outcome.error ?? {}) as { code?: unknown };
   return typeof code === 'string' && LASTING.test(code);

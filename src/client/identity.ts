@@ -8,11 +8,13 @@ import { isOwnCluster } from '../kube/config/in-cluster.ts';
 
 /** How this process appears in Leases. */
 export interface Identity {
-  /** Name of the Pod, or of the host with the id of the process. */
+  /** The Pod name, or the hostname plus the process id. */
   readonly name: string;
   /** The Pod, if it is known and in the namespace of the sessions. */
   readonly owner: OwnerReference | undefined;
-  /** Name of the container in that Pod, if known; `ANY_CONTAINER` if programs in others rely on this process. */
+  /**
+   * The container's name in that Pod, if known. `ANY_CONTAINER` if programs in other containers rely on this process.
+   */
   readonly container?: string | undefined;
 }
 
@@ -30,7 +32,10 @@ interface Claims {
   };
 }
 
-/** Reads the Pod from the claims of our own token, so that no downward API is needed. The signature does not matter. */
+/**
+ * Reads the Pod from the claims of our own token, so that the downward API is not needed. The signature is not
+ * verified.
+ */
 export function podClaims(authorization: string | undefined): PodClaims | undefined {
   const [, part = ''] = /^Bearer [^.]+\.([^.]+)\.[^.]*$/.exec(authorization ?? '') ?? [];
   const text = Buffer.from(part, 'base64url').toString('utf8');
@@ -42,12 +47,12 @@ export function podClaims(authorization: string | undefined): PodClaims | undefi
 }
 
 /**
- * The identity of this process. `POD_NAME`, `POD_UID` and `POD_NAMESPACE` override the claims of
- * the token. Outside of a Pod it is the name of the host with the id of the process, as a developer runs several.
+ * Returns the identity of this process. `POD_NAME`, `POD_UID` and `POD_NAMESPACE` override the claims of the token.
+ * Outside a Pod, the name is the hostname plus the process id, as a developer may run several processes.
  *
- * A Pod can own a session only in its own cluster and namespace. Elsewhere the garbage collector
- * would not find the Pod and delete the session. The environment variables describe the cluster
- * that the process runs in; the claims describe the cluster that accepts the token.
+ * A Pod can own a session only in its own cluster and namespace. Elsewhere the garbage collector would not find the
+ * Pod, and would delete the session. The environment variables describe the cluster that the process runs in; the
+ * claims describe the cluster that accepts the token.
  */
 export function identityOf(
   env: NodeJS.ProcessEnv,
@@ -66,7 +71,7 @@ export function identityOf(
   return { name: chosen ?? env.POD_NAME ?? pod ?? processName(env), owner };
 }
 
-/** The host of a container in a Pod has the Pod's name, by which the operator finds it. */
+/** In a Pod, the hostname is the Pod name. It gets no suffix, because the operator finds the Pod by this name. */
 function processName(env: NodeJS.ProcessEnv): string {
   const isInPod = env.KUBERNETES_SERVICE_HOST !== undefined;
   return isInPod ? hostname() : `${hostname()}-${String(process.pid)}`;
@@ -77,12 +82,15 @@ export function candidateIdentity(name: string): string {
   return `${name}_${builtins.crypto.randomBytes(4).toString('hex')}`;
 }
 
-/** The name of the Pod or host in an identity that {@link candidateIdentity} has made. Others stay as they are. */
+/** Removes the suffix that {@link candidateIdentity} adds. Returns other identities unchanged. */
 export function processNameOf(identity: string): string {
   return identity.replace(/(?<=.)_[0-9a-f]{8}$/s, '');
 }
 
-/** The kubelet mounts a file into each container whose path on the host names Pod and container. */
+/**
+ * The kubelet mounts a file into each container. The host path of that file contains the Pod's uid and the container's
+ * name.
+ */
 const KUBELET_MOUNT = /\/pods\/([0-9a-f-]{36})\/containers\/([a-z0-9]([-a-z0-9]*[a-z0-9])?)\/\S+ /;
 
 /**
@@ -106,6 +114,6 @@ export function containerOf(
 
 /** The mounts of this process. Empty if the system has no such file. */
 export function readMounts(): string {
-  // `node:fs/promises` would take 1 MiB, and nothing else here needs it.
+  // Synchronous, because loading `node:fs/promises` only for this read would cost 1 MiB.
   return unlessThrown(() => readFileSync('/proc/self/mountinfo', 'utf8')) ?? '';
 }

@@ -97,7 +97,9 @@ const FUNCTIONS = {
 
 type Methods = Readonly<Record<string, Readonly<Record<string, true>>>>;
 
-/** Options of the methods of objects that the client creates, with the name of each class. */
+/**
+ * The known options of each method of the objects that the client creates, by class, with a description for warnings.
+ */
 const METHODS = new Map([
   methodsOf(Lock, 'a lock', holding(ACQUIRE, TRY)),
   methodsOf(LockAll, 'several locks', holding(ACQUIRE, TRY)),
@@ -127,12 +129,14 @@ function holding(acquire: Methods[string], tryAcquire: Methods[string]): Methods
 
 const told = new Set<string>();
 
-/** Warns once of each unknown option, as programs without types may pass them. */
+/** Warns once about each unknown option, which untyped programs may pass. */
 export function checkOptions(name: keyof typeof FUNCTIONS, options: object | undefined): void {
   warnOfOthers(`${name}()`, FUNCTIONS[name], options);
 }
 
-/** The same for a method of an object that the client has created. The options are the last argument. */
+/**
+ * Like {@link checkOptions}, for a method of an object that the client has created. The options are the last argument.
+ */
 export function checkCall(one: object, method: string, words: readonly unknown[]): void {
   const { of, methods } = METHODS.get(one.constructor) ?? { of: '', methods: {} };
   const known = Object.hasOwn(methods, method) ? methods[method] : undefined;
@@ -150,7 +154,7 @@ function warnOfOthers(what: string, known: object, options: unknown): void {
   }
 }
 
-/** The first function that has this option. */
+/** Returns the first function that accepts this option, as a hint for the warning. */
 function ownerOf(option: string): string | undefined {
   for (const [name, known] of Object.entries(FUNCTIONS)) {
     if (Object.hasOwn(known, option)) return `${name}()`;

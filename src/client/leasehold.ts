@@ -43,12 +43,12 @@ import type { Identity } from './identity.ts';
 import { checkOptions } from './known-options.ts';
 import { SharedState } from './shared-state.ts';
 
-/** With a shorter deadline, a slow API server would leave too many results unknown. */
+/** Minimum request timeout. With a shorter one, a slow API server would leave too many outcomes unknown. */
 const SHORTEST_DEADLINE_MS = 2_000;
-/** Work that is told to stop seldom takes longer. */
+/** `close` emits `close-waits` if work is still running this long after its signal was aborted. */
 const CLOSE_PATIENCE_MS = 5_000;
 
-/** How many clients there were, which tells their locks from each other. */
+/** Counts the lock server clients created so far, to give the locks of each one distinct keys. */
 let clients = 0;
 
 /**
@@ -63,10 +63,10 @@ export class Leasehold implements AsyncDisposable {
   /** @internal */
   readonly clock: Clock;
   readonly #requests: Requests;
-  /** For lock servers. */
+  /** The sessions that this process uses as a client of lock servers. */
   readonly #clientSessions: Sessions;
   readonly #locks: Locks;
-  /** @internal The TTL of its sessions, in milliseconds. */
+  /** @internal The session TTL, in milliseconds. */
   readonly ttlMs: number;
   readonly #network: Network;
   readonly #services = new Map<string, LockServer>();
@@ -97,9 +97,11 @@ export class Leasehold implements AsyncDisposable {
       isPermitted?: boolean;
       principal?: Principal;
       announcer?: Announcer | undefined;
-      /** Connects it to lock servers; by TLS if undefined. */
+      /** The transport to lock servers. The default is direct TLS. */
       network?: Network;
-      /** Resolves when this client is closed, and others that would be interrupted by the end of the process. */
+      /**
+       * Resolves when this client is closed, along with all other closing clients that a process exit would interrupt.
+       */
       untilAllClosed?: (closing: Promise<void>) => Promise<unknown>;
     },
     onClosed: () => void,
@@ -192,11 +194,12 @@ export class Leasehold implements AsyncDisposable {
    * ```
    */
   server(name: string): LockServer {
-    // Two names may stand for the same servers, to which this process is one client.
+    // Two names may map to the same Lease name, and so to the same servers. This process must be a single client of
+    // them.
     const { lease } = leaseName(name);
     const known = this.#services.get(lease);
     if (known) return known;
-    // Checks the name, too.
+    // Throws if the name is invalid.
     serviceNames(name);
     const { parts, works, status } = this.#context;
     const group = (members: string): Group => this.#groups.group(members);
@@ -214,7 +217,7 @@ export class Leasehold implements AsyncDisposable {
     );
     this.#services.set(lease, server);
     this.#closings.push(() => service.close());
-    // It then refuses all calls.
+    // After `close`, a new service rejects all calls.
     if (this.#closing) void service.close();
     return server;
   }
@@ -297,23 +300,23 @@ export class Leasehold implements AsyncDisposable {
     return this.#answers.of(this.#schedules.job(name, options), { endsWithClient: true });
   }
 
-  /** Another name of {@link Leasehold.job}. */
+  /** Alias of {@link Leasehold.job}. */
   once(name: string, options: OnceOptions): ScheduledJob {
     return this.job(name, options);
   }
 
   /**
-   * Releases everything and closes all connections. Waiting calls fail with `CLOSED`. Work inside `run` is told to stop
-   * by its signal, and keeps its lock until it has ended. Resolves when everything is done, and never rejects. See
+   * Releases everything and closes all connections. Waiting calls fail with `CLOSED`. Work inside `run` has its signal
+   * aborted, and keeps its lock until it has ended. Resolves when everything is done, and never rejects. See
    * `docs/api.md`.
    *
-   * Inside `run`, it does not wait for the work that has called it, nor for other work that waits for a `close`. So end
-   * the process after `run`.
+   * If called inside `run`, it waits neither for the calling work nor for other work that is waiting for `close`. So
+   * exit the process only after `run` has returned.
    */
   close(): Promise<void> {
     if (!this.#closing) {
       const over: PromiseWithResolvers<void> = Promise.withResolvers();
-      // Set this before anybody is notified, as they may call `close()`, too.
+      // Set this before any listener is notified, because listeners may call `close()`, too.
       this.#closing = over.promise;
       this.#answers.holdBackUntil(this.#untilAllClosed(over.promise));
       over.resolve(this.#close());

@@ -64,7 +64,7 @@ const LINES = {
     'shards-assigned': (event) =>
       `got ${String(event.assigned)} of the ${String(event.count)} shards of ${event.shards}, with ${String(event.members)} members`,
   } satisfies Partial<Texts>,
-  /** What people may want to look at. */
+  /** Conditions that may need attention. */
   warn: {
     'session-warning': (event) =>
       `the session's renewal is overdue: all locks are lost in ${seconds(event.validForMs)} unless the API server answers`,
@@ -108,7 +108,7 @@ const LINES = {
 const LEVELS = ['debug', 'info', 'warn', 'error'] as const;
 export const TEXTS: Texts = { ...LINES.debug, ...LINES.info, ...LINES.warn, ...LINES.error };
 
-/** Logs each event as one structured line. Fences are text, as JSON has no bigint. */
+/** Logs each event as one structured line. Fences are logged as strings, because JSON has no bigint. */
 export function logTo(logger: EventLogger): Observer {
   return (event) => {
     const [level, text] = lineOf(event);
@@ -117,7 +117,10 @@ export function logTo(logger: EventLogger): Observer {
   };
 }
 
-/** Events that surprise and that no call rejects with, such as failed work. */
+/**
+ * Problems that the application would otherwise not notice, because no call rejects with them. An example is failed
+ * work.
+ */
 const SURPRISES: ReadonlySet<Type> = new Set([
   'run-failed',
   'shard-failed',
@@ -126,7 +129,7 @@ const SURPRISES: ReadonlySet<Type> = new Set([
   'close-waits',
 ]);
 
-/** For programs without a logger: warns of surprises, as Node does of unhandled rejections. */
+/** For programs without a logger: reports those problems as process warnings. */
 export function warnOfSurprise(event: LeaseholdEvent): void {
   if (SURPRISES.has(event.type)) process.emitWarning(`leasehold: ${lineOf(event)[1]}`);
 }

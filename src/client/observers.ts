@@ -3,7 +3,10 @@ import type { LeaseholdEvent, Observer } from '../util/events.ts';
 /** TypeScript also accepts an asynchronous function as {@link Observer}. */
 type Hook = (event: LeaseholdEvent) => unknown;
 
-/** Combines observers. The first failure is reported. It must not break a lock or end the process. */
+/**
+ * Combines observers. An observer that fails must not break a lock or crash the process; only the first failure is
+ * reported.
+ */
 export function fanOut(
   observers: readonly Hook[],
   onFailure: (error: unknown, event: LeaseholdEvent) => void,
@@ -17,7 +20,7 @@ export function fanOut(
     try {
       onFailure(error, event);
     } catch {
-      // The function that reports errors has failed itself.
+      // The error reporter itself has failed; ignore that.
     }
   };
   return (event) => {

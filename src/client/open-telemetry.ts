@@ -42,7 +42,7 @@ function observerOf(meter: Meter, tracer: Tracer): Observer {
     description: 'Time for which a lock was held',
     ...SECONDS,
   });
-  /** Records a span that ends now, as most spans are known only when they are over. */
+  /** Records a span that ends now. Most spans can only be created after the operation has finished. */
   const span = (name: string, duration: number, attributes: Attributes): void => {
     const end = Date.now();
     tracer.startSpan(name, { startTime: end - duration, attributes }).end(end);
@@ -67,7 +67,7 @@ function observerOf(meter: Meter, tracer: Tracer): Observer {
   };
 }
 
-/** Locks of a lock server are too many for metrics of their own. */
+/** Labels lock server locks by server instead of by lock name, whose cardinality would be too high. */
 function placeOf({
   lock,
   server,

@@ -17,13 +17,13 @@ export interface ConnectOptions {
   /** How this process appears in Leases. The default is the name of the Pod, or of the host with the process id. */
   readonly identity?: string;
   /**
-   * How long the locks of a dead process stay taken: whole seconds from `'2s'` to `'1h'`. The default is `'15s'`. See
+   * How long the locks of a dead process stay held: whole seconds from `'2s'` to `'1h'`. The default is `'15s'`. See
    * `docs/configuration.md`.
    */
   readonly ttl?: Duration;
   /**
-   * The heartbeat stops when nothing has needed it for this long, or for up to twice as long. The next lock then costs one
-   * more write. At least `'1s'`; `Infinity` never stops it. The default is `'1m'`.
+   * The heartbeat stops after the session has been idle for between one and two times this duration. The next lock then
+   * costs one more write. At least `'1s'`; `Infinity` never stops it. The default is `'1m'`.
    */
   readonly restAfter?: Duration;
   /** A pino logger, or one with the same methods. Nothing is logged by default. */
@@ -47,6 +47,9 @@ export interface ConnectOptions {
    * `close()`.
    */
   readonly releaseOnSignals?: boolean | 'unless-handled';
-  /** The same for SIGTERM only. After Ctrl-C, locks stay taken for the TTL. The default is `false`. */
+  /**
+   * Like `releaseOnSignals`, but only for SIGTERM. After Ctrl-C, locks stay held until the TTL expires. The default is
+   * `false`.
+   */
   readonly releaseOnSigterm?: boolean;
 }

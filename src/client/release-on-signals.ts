@@ -6,16 +6,16 @@ import type { Leasehold } from './leasehold.ts';
 type Client = Pick<Leasehold, 'close'>;
 
 /**
- * One request to end often causes two signals. Tools that end a process group or cgroup (`tini -g`,
- * systemd) also signal the parent, which forwards it; `npm` does the same with Ctrl-C; and both the
- * shell and the kernel report the end of a terminal. A signal counts as a second request only after
- * this time. It is short for Ctrl-C, as people press it again soon.
+ * Repeated signals within this time count as one shutdown request. One request often causes two signals: tools that
+ * signal a process group or cgroup (`tini -g`, systemd) also signal the parent, which forwards the signal; `npm` does
+ * the same with Ctrl-C; and both the shell and the kernel send SIGHUP when a terminal closes. The time is short for
+ * SIGINT, because users press Ctrl-C again quickly.
  */
 const ONE_WISH_MS = { SIGTERM: 1_000, SIGHUP: 1_000, SIGINT: 100, SIGUSR2: 1_000 } as const;
 
 export type EndingSignal = keyof typeof ONE_WISH_MS;
 export const ENDING_SIGNALS = Object.keys(ONE_WISH_MS) as EndingSignal[];
-/** An application that listens for one of these reloads its configuration or writes a report, and goes on. */
+/** An application that handles one of these signals keeps running: it reloads its configuration or writes a report. */
 const GOES_ON: readonly EndingSignal[] = ['SIGHUP', 'SIGUSR2'];
 
 interface Listening {
@@ -27,16 +27,17 @@ interface Listening {
 
 const clients = new Map<Client, Listening>();
 let closing = 0;
-/** When the first signal came, by `performance.now()`. */
+/** When the first signal arrived, by `performance.now()`. */
 let toldAt = 0;
 
 /**
- * Closes the client on these signals, and then lets the signal end the process as usual. With
- * several clients, that happens after the last one. If the application listens for the signal, too,
- * it has to end the process itself. This function stays subscribed until then, as `signal-exit`
- * ends a process in which nobody else listens. A second request ends the process at once.
+ * Closes the client on these signals, and then lets the signal terminate the process as usual. With several clients,
+ * that happens after the last one has closed. If the application also listens for the signal, it has to exit the
+ * process itself. The listener stays registered until then, because `signal-exit` terminates a process that has no
+ * other listener. A second shutdown request terminates the process immediately.
  *
- * The first copy of leasehold in the process does this for all: none of them may take another for the application.
+ * If several copies of leasehold are loaded, the first one handles signals for all, so that no copy mistakes another
+ * copy's listener for the application's.
  *
  * @param unlessHandled - whether to leave signals to an application that listens for them
  */
@@ -45,12 +46,12 @@ export function releaseOnSignals(
   signals: readonly EndingSignal[],
   unlessHandled = false,
 ): () => void {
-  // The signal handler may run in the context of work in which the client was created.
+  // The signal handler may inherit the async context of a `run` callback in which the client was created.
   const client = { close: () => outsideOfWork(() => leasehold.close()) };
   return sharedByCopies('signals', () => ({ release })).release(client, signals, unlessHandled);
 }
 
-/** Other versions of leasehold call it, too. */
+/** Other versions of leasehold in this process also call this function, so its signature must not change. */
 function release(
   client: Client,
   signals: readonly EndingSignal[],
@@ -67,7 +68,7 @@ function release(
 function onSignal(received: NodeJS.Signals): void {
   const signal = received as EndingSignal;
   const now = performance.now();
-  // Count them before any client closes, while listeners that listen only once still exist.
+  // Check this before any client closes, while `once` listeners are still registered.
   const isHeardByOthers = doOthersListen(signal);
   if (closing > 0) {
     if (now - toldAt >= ONE_WISH_MS[signal] && !isHeardByOthers) end(signal);
@@ -87,14 +88,15 @@ function onSignal(received: NodeJS.Signals): void {
   if (signal === 'SIGHUP') ignoreErrorsOfOutput();
 }
 
-/** After a terminal was closed, output of the work causes errors, which must not end the process. */
+/** After the terminal has closed, writes to stdout and stderr fail. These errors must not crash the process. */
 function ignoreErrorsOfOutput(): void {
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => undefined);
 }
 
 function released(signal: EndingSignal, isHeardByOthers: boolean): void {
   listenWhereNeeded();
-  // Clients that were created meanwhile get the signal.
+  // Send the signal again, unless the application handles it. Clients that were created in the meantime receive it,
+  // too.
   if (isHeardByOthers) return;
   process.kill(process.pid, signal);
   if (isListening(signal)) return;
@@ -102,13 +104,17 @@ function released(signal: EndingSignal, isHeardByOthers: boolean): void {
     exitIfFirst(signal);
     return;
   }
-  // An old copy takes this one for the application: it ends nothing, and stops listening when it has released everything.
+  // An older copy of leasehold mistakes this copy for the application, so it will not exit the process. It removes its
+  // listener once it has released everything; exit then.
   process.on('removeListener', (event) => {
     if (event === signal) end(signal);
   });
 }
 
-/** While a client closes, any signal may be the second request. */
+/**
+ * Adds and removes our signal listeners. While a client is closing they stay, because any signal may be a second
+ * shutdown request.
+ */
 function listenWhereNeeded(): void {
   for (const signal of ENDING_SIGNALS) {
     const isWanted = [...clients.values()].some(({ signals }) => signals.includes(signal));
@@ -128,18 +134,24 @@ function end(signal: EndingSignal): void {
   exitIfFirst(signal);
 }
 
-/** The kernel does not end the first process of a container by a signal without a listener. */
+/** The kernel ignores signals without a handler for PID 1 of a container, so exit explicitly. */
 function exitIfFirst(signal: EndingSignal): void {
   if (process.pid === 1) process.exit(128 + constants.signals[signal]);
 }
 
-/** Whether a listener of the application will end the process. */
+/**
+ * Whether the application listens for this signal. Do not rename: `isOfLeasehold` matches this name and `onSignal` in
+ * source text.
+ */
 function doOthersListen(signal: EndingSignal): boolean {
   const others = process.listeners(signal).filter((listener) => !isOfLeasehold(listener));
   return others.length > listenersOfSignalExit();
 }
 
-/** Copies of before `sharedByCopies` have a listener each, which only its code tells from one of the application. */
+/**
+ * Versions that predate `sharedByCopies` each register their own listener. Only its source text distinguishes it from a
+ * listener of the application.
+ */
 function isOfLeasehold(listener: NodeJS.SignalsListener): boolean {
   return (
     listener === onSignal || /^function onSignal\b[^]*\bdoOthersListen\b/.test(String(listener))
@@ -147,8 +159,8 @@ function isOfLeasehold(listener: NodeJS.SignalsListener): boolean {
 }
 
 /**
- * `signal-exit`, which many packages use, wants to be notified but does not end the process itself. It counts its own
- * listeners in these properties: the first one up to version 3, the other one from version 4.
+ * Counts the listeners of `signal-exit`, a common package that observes signals but does not handle them. It stores the
+ * count in the first property up to version 3, and in the second from version 4.
  */
 function listenersOfSignalExit(): number {
   return [

@@ -6,7 +6,7 @@ export const VERSION = '0.2.0';
 /** Major and minor version, as `engines` in package.json. */
 export const OLDEST_NODE = [22, 19] as const;
 
-/** Checks a feature and not the version, because Bun and Deno report versions of Node at their own pace. */
+/** Checks for a feature instead of the version, because the Node versions that Bun and Deno report are unreliable. */
 export function checkRuntime(): void {
   if ('withResolvers' in Promise) return;
   const message = `Node ${OLDEST_NODE.join('.')} or later is needed, and this is ${process.version}`;

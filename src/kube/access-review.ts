@@ -2,7 +2,7 @@ import type { Outcome } from './outcome.ts';
 import { ROUNDS, isStarting, knowsNoRoles } from './transport/denials.ts';
 import type { Requests } from './transport/transport.ts';
 
-/** What a SelfSubjectAccessReview is about. `group` is the API group. */
+/** The resource attributes of a SelfSubjectAccessReview. `group` is the API group. */
 export interface Access {
   /** All namespaces if undefined. */
   readonly namespace: string | undefined;
@@ -22,7 +22,7 @@ export function leases(...verbs: string[]): Rule {
   return { group: 'coordination.k8s.io', resource: 'leases', verbs };
 }
 
-/** Of the API group without a name. */
+/** Returns a rule for the core API group. */
 export function core(resource: string, ...verbs: string[]): Rule {
   return { group: '', resource, verbs };
 }
@@ -39,10 +39,10 @@ interface Review {
 }
 
 /**
- * Asks whether this user has a permission. Sends one POST, and more if the answer is no.
+ * Checks whether the current user has a permission. Sends one POST, and repeats it to confirm a denial.
  *
- * @returns an outcome whose body is undefined if the API server does not say it, or has just started: then it denies
- * what it permits a moment later
+ * @returns an outcome whose body is undefined if the response has no verdict, or if the API server has just started and
+ *   may deny what it permits a moment later
  */
 export async function reviewAccess(
   requests: Requests,
@@ -71,7 +71,7 @@ interface SelfSubjectReview {
 
 const DEADLINE_MS = 3_000;
 
-/** The name of our user; undefined if the API server does not tell it. Sends one POST. */
+/** Returns the name of the current user, or undefined if the API server does not report it. Sends one POST. */
 export async function userName(requests: Requests): Promise<string | undefined> {
   const outcome = await requests.request<SelfSubjectReview>({
     method: 'POST',

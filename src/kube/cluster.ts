@@ -15,20 +15,20 @@ export interface ClusterChoice {
   readonly namespace?: string | undefined;
 }
 
-/** What people override on the command line, as with kubectl. */
+/** Command-line overrides, as in kubectl. */
 export interface Overrides {
-  /** A cluster and a user of the kubeconfig, in place of those of the context. */
+  /** A cluster and a user of the kubeconfig that replace those of the context. */
   readonly cluster?: string | undefined;
   readonly user?: string | undefined;
-  /** The user, groups and UID to act as. */
+  /** The user, groups and UID to impersonate. */
   readonly as?: string | undefined;
   readonly asGroup?: string | readonly string[] | undefined;
   readonly asUid?: string | undefined;
-  /** How long a request may take at most: `5s`, or seconds. With 0 it is up to leasehold. */
+  /** The maximum duration of a request: `5s`, or a number of seconds. 0 selects leasehold's own timeouts. */
   readonly requestTimeout?: string;
 }
 
-/** A choice that may have a `KubeConfig` object in place of a file. */
+/** Like {@link ClusterChoice}, but also accepts a `KubeConfig` object instead of a file. */
 interface OpenOptions extends Omit<ClusterChoice, 'kubeconfig'>, Overrides {
   readonly kubeconfig?: string | KubeConfigLike | undefined;
 }
@@ -40,7 +40,10 @@ export interface Cluster {
   /** The chosen namespace, or that of the Pod or the context. */
   readonly namespace: string;
   readonly clock: Clock;
-  /** How another process in the same environment can open it. Undefined if it cannot. */
+  /**
+   * The options with which another process in the same environment can open this cluster. Undefined if that is not
+   * possible.
+   */
   readonly choice?: ClusterChoice & Overrides;
 }
 
@@ -57,7 +60,8 @@ export async function openCluster(choice: OpenOptions): Promise<Cluster> {
   const namespace = choice.namespace ?? access.namespace;
   checkNamespace(namespace);
   const { kubeconfig, context, cluster, user, as, asGroup, asUid } = choice;
-  // Another process cannot use an object. The supervisor then uses its default credentials, if they are for the same server.
+  // A `KubeConfig` object cannot be passed to another process. The supervisor then uses its default credentials, if
+  // they are for the same server.
   const file = typeof kubeconfig === 'string' ? kubeconfig && resolve(kubeconfig) : undefined;
   return {
     access,

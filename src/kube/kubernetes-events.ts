@@ -7,7 +7,7 @@ import type { Requests } from './transport/transport.ts';
 
 export interface Notice {
   readonly type: 'Normal' | 'Warning';
-  /** In CamelCase, for programs. */
+  /** Machine-readable, in CamelCase. */
   readonly reason: string;
   readonly message: string;
 }
@@ -28,7 +28,7 @@ export interface EventSubject extends Required<
 export interface WrittenEvent {
   readonly namespace: string;
   readonly name: string;
-  /** When it happened first: milliseconds since the epoch. */
+  /** The time of the first occurrence, in milliseconds since the epoch. */
   readonly firstAt: number;
   readonly count: number;
 }
@@ -39,9 +39,9 @@ export function newEventName(subject: string): string {
 }
 
 /**
- * Writes an Event. Sends one POST; needs `create` on `events`.
+ * Creates an Event. Sends one POST; needs `create` on `events`.
  *
- * @param event - its name and count; a new one if undefined
+ * @param event - the name, first time and count to use; generated if undefined
  */
 export function writeEvent(
   requests: Requests,

@@ -1,8 +1,8 @@
 import type { Lease } from '../protocol/lease.ts';
 
 /**
- * The outcome of a request. A write without an answer is `unknown` and not failed, as it may take effect at any later
- * time.
+ * The outcome of a request. A write without a response is `unknown`, not failed, because it may still take effect at
+ * any later time.
  */
 export type Outcome<T> = Done<T> | Failure;
 
@@ -11,13 +11,13 @@ export type Failure = Refused | Unknown;
 export interface Done<T> {
   readonly kind: 'done';
   readonly body: T;
-  /** The HTTP status; absent if the outcome has several answers or none. */
+  /** The HTTP status; absent if the outcome does not come from exactly one response. */
   readonly status?: number;
-  /** The server's clock, from the answer's `Date` header: milliseconds since the epoch. */
+  /** The server's time from the `Date` header, in milliseconds since the epoch. */
   readonly serverTime: number | undefined;
 }
 
-/** The server has refused the request (4xx), so nothing was done. */
+/** The server has rejected the request (4xx), so it had no effect. */
 export interface Refused {
   readonly kind: 'refused';
   readonly status: number;
@@ -25,20 +25,20 @@ export interface Refused {
   readonly reason: string;
   readonly message: string;
   readonly causes: readonly { readonly reason?: string; readonly field?: string }[];
-  /** The pause that the server asks for: milliseconds. */
+  /** The `Retry-After` header, in milliseconds. */
   readonly retryAfter: number | undefined;
-  /** The denial may pass, as the client had the permission before, or the API server has just started. */
+  /** The denial may be transient, because the client had the permission before or the API server has just started. */
   readonly mayPass?: true;
 }
 
-/** There was no answer, or one (5xx) that does not say whether the request was done. */
+/** There was no response, or a response (such as 5xx) that does not show whether the request took effect. */
 export interface Unknown {
   readonly kind: 'unknown';
-  /** Whether the request may have reached the server. If not, it was not done. */
+  /** Whether the request may have reached the server. If false, it certainly had no effect. */
   readonly sent: boolean;
-  /** The HTTP status; absent if there was no answer. */
+  /** The HTTP status; absent if there was no response. */
   readonly status?: number;
-  /** The body of a 500 that is no `Status` object, such as that of `/readyz`. */
+  /** The body of a 500 response that is not a `Status` object, such as that of `/readyz`. */
   readonly text?: string;
   readonly error: unknown;
   readonly retryAfter: number | undefined;
@@ -53,11 +53,11 @@ export function isMissing(outcome: Outcome<unknown>): boolean {
   return outcome.kind === 'refused' && outcome.status === 404;
 }
 
-/** Whether the object is not the one that the write expected: by uid, resourceVersion or absence. */
+/** Whether a precondition of the write failed: the uid or resourceVersion differs, or the object already exists. */
 export function isConflict(outcome: Outcome<unknown>): boolean {
   if (outcome.kind !== 'refused') return false;
   if (outcome.status === 409) return true;
-  // The API server refuses a merge patch with another uid as an invalid change of the uid.
+  // The API server rejects a merge patch with a different uid as an invalid change of the uid.
   return outcome.status === 422 && outcome.causes.some((cause) => cause.field === 'metadata.uid');
 }
 

@@ -9,12 +9,14 @@ import { unanswered, type Outcome } from './outcome.ts';
 import { readBody } from './transport/read-body.ts';
 import { Sockets } from './transport/sockets.ts';
 
-/** Every API server and kubelet knows this protocol, also those with which kubectl uses a newer one. */
+/** All API servers and kubelets support this protocol, including those with which kubectl uses a newer one. */
 const PROTOCOL = 'v4.channel.k8s.io';
-/** The first byte of each message. The kubelet explains on the second channel why it cannot forward. */
+/**
+ * The first byte of each message is its channel. The kubelet uses the error channel to explain why it cannot forward.
+ */
 const DATA = 0;
 const ERROR = 1;
-/** Each channel begins with the number of the port. */
+/** Each channel starts with the port number. */
 const PORT_BYTES = 2;
 const DEADLINE_MS = 8_000;
 const MOST_ERROR_BYTES = 500;
@@ -26,10 +28,10 @@ interface PodPort {
 }
 
 /**
- * Connects to a port of a Pod through the API server, as `kubectl port-forward` does. Sends one GET, which becomes a
- * WebSocket. Never rejects. The stream fails if nobody listens at the port.
+ * Connects to a port of a Pod through the API server, as `kubectl port-forward` does. Sends one GET, which is upgraded
+ * to a WebSocket. Never rejects. The stream fails if nothing listens on the port.
  *
- * @param signal - ends the connection
+ * @param signal - closes the connection
  */
 export async function forwardPort(
   { access, clock }: Pick<Cluster, 'access' | 'clock'>,
@@ -45,8 +47,8 @@ export async function forwardPort(
     const headers = await endpoint.headers(refused, until - clock.now(), signal);
     if (isError(headers)) return unanswered(headers);
     const socket = new WebSocket(url, PROTOCOL, {
-      // The API server refuses any other type for a connection. A header with several values is a list, which the types of
-      // ws do not know.
+      // The API server rejects any other `Accept` for an upgrade. The cast is needed because the types of ws do not
+      // allow headers with several values.
       headers: { ...(headers as Record<string, string>), accept: '*/*' },
       agent: sockets.agent('requests'),
       handshakeTimeout: Math.max(1, until - clock.now()),
@@ -58,10 +60,10 @@ export async function forwardPort(
     const outcome = await upgrade(false);
     return outcome.kind === 'refused' && outcome.status === 401 ? await upgrade(true) : outcome;
   } catch (error) {
-    // Such as a certificate that OpenSSL cannot read.
+    // For example, OpenSSL cannot parse the certificate.
     return unanswered(asError(error));
   } finally {
-    // The connection has left them if it has become a WebSocket.
+    // An upgraded connection is no longer in the pool, so it stays open.
     sockets.close();
   }
 }
@@ -72,7 +74,7 @@ function opened(socket: WebSocket, signal: AbortSignal): Promise<Outcome<Duplex>
   socket.once('close', () => signal.removeEventListener('abort', end));
   if (signal.aborted) end();
   return new Promise((resolve) => {
-    // Also after it has opened, when the event `close` follows.
+    // This listener also absorbs errors after the socket has opened; those are followed by `close`.
     socket.on('error', (error) => resolve(unanswered(error)));
     socket.once('open', () => {
       resolve({ kind: 'done', body: streamOf(socket), serverTime: undefined });
@@ -93,15 +95,15 @@ async function refusal(response: IncomingMessage): Promise<Outcome<Duplex>> {
   return outcome.kind === 'done' ? unanswered(new Error('the answer is no WebSocket')) : outcome;
 }
 
-/** What the port sends and gets. */
+/** Wraps the WebSocket in a byte stream to and from the port. */
 function streamOf(socket: WebSocket): Duplex {
   const stream = new Duplex({
     allowHalfOpen: false,
     read: () => socket.resume(),
     write: (bytes: Buffer, _, done) => {
-      // In one message: some servers do not put the parts of one together.
+      // Send the channel byte and the data in one frame: some servers do not reassemble fragmented messages.
       socket.send(Buffer.concat([Buffer.of(DATA), bytes]), (error) => {
-        // The kubelet has said why it closes the connection.
+        // Prefer the kubelet's explanation of why it closed the connection.
         done(error && problem !== '' ? new Error(problem) : error);
       });
     },
@@ -114,7 +116,7 @@ function streamOf(socket: WebSocket): Duplex {
       done(error);
     },
   });
-  /** Of the number of the port, by channel. */
+  /** How many bytes of the port number remain to be skipped, by channel. */
   const unread = [PORT_BYTES, PORT_BYTES];
   let problem = '';
   socket.on('message', (message: Buffer) => {

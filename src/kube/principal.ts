@@ -3,9 +3,9 @@ const HELD = 'leasehold-guard/held: ';
 const SETTLE = 'leasehold-guard/settle: ';
 
 /**
- * Identifies this process for the guard (`docs/guard.md`): `pod:<uid>` or `user:<name>`, as the
- * API server derives it from the credentials. A Pod reads it from its token. Other processes learn
- * it from the guard's first refusal, so without a guard nothing is sent.
+ * Identifies this process to the guard (`docs/guard.md`): `pod:<uid>` or `user:<name>`, as the API server derives it
+ * from the credentials. A Pod reads the value from its token. Other processes learn it from the guard's first
+ * rejection, so without a guard they send none.
  */
 export class Principal {
   #value: string | undefined;
@@ -19,7 +19,9 @@ export class Principal {
     return this.#value;
   }
 
-  /** Whether the refusal contained a new principal. Then the write can be tried again. */
+  /**
+   * Extracts the principal from a rejection message. Returns true if it is new, in which case the write can be retried.
+   */
   learn(message: string): boolean {
     const required = REQUIRED.exec(message)?.[1];
     if (required === undefined || required === this.#value) return false;
@@ -29,8 +31,8 @@ export class Principal {
 }
 
 /**
- * Whether the guard wants dead holders to be removed from the record before the lock is deleted. It
- * cannot check the time of a deletion.
+ * Whether the guard requires dead holders to be removed from the record before the lock is deleted. The guard cannot
+ * check the time of a deletion.
  */
 export function guardSaysEmpty(message: string): boolean {
   return message.includes('leasehold-guard/delete: ');
@@ -40,17 +42,17 @@ export function guardRefuses(message: string): boolean {
   return message.includes('leasehold-guard/');
 }
 
-/** Whether the guard refuses until another Lease has expired by the server's clock. */
+/** Whether the guard rejects the write until another Lease has expired by the server's clock. */
 export function guardSaysHeld(message: string): boolean {
   return message.includes(HELD);
 }
 
-/** Whether the guard refuses until the session of a holder has ended, as the server sees it. */
+/** Whether the guard rejects the write until it considers a holder's session ended. */
 export function guardSaysAlive(message: string): boolean {
   return message.includes(SETTLE);
 }
 
-/** Whether the guard refuses only for now. */
+/** Whether the guard's rejection is temporary. */
 export function guardSaysWait(message: string): boolean {
   return guardSaysHeld(message) || guardSaysAlive(message);
 }

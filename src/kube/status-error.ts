@@ -48,10 +48,10 @@ function explainUnknown({ error, status }: Unknown): string {
 }
 
 /**
- * The answer to a GET that has found its object; undefined if there is none.
+ * Returns the response of a successful GET, or undefined for a 404.
  *
- * @param what - for the message, such as `lock invoices`
- * @throws LeaseholdError if it could not be read
+ * @param what - for the error message, such as `lock invoices`
+ * @throws LeaseholdError for any other failure
  */
 export function foundBy<T>(read: Outcome<T>, what: string): Done<T> | undefined {
   if (read.kind === 'done') return read;
@@ -104,17 +104,20 @@ function refusal(refused: Refused, action: string, permission: string): Leasehol
   return new LeaseholdError('API_ERROR', `cannot ${action}: the API server refused (${answer})`);
 }
 
-/** The guard counts whole seconds: asked sooner, it says the same. */
+/** The guard's clock has a resolution of one second, so an earlier retry would get the same rejection. */
 const GUARD_WAIT_MS = 1_000;
 
-/** How long to leave the server alone before trying again: milliseconds. */
+/** Returns the minimum delay before a retry, in milliseconds. */
 export function retryAfterOf(outcome: Exclude<Outcome<unknown>, { kind: 'done' }>): number {
   const asked = outcome.retryAfter ?? 0;
   const isGuard = outcome.kind === 'refused' && guardSaysWait(outcome.message);
   return isGuard ? Math.max(GUARD_WAIT_MS, asked) : asked;
 }
 
-/** Whether trying again may help: busy server, credentials being replaced, or the guard says later. */
+/**
+ * Whether a retry may succeed: the server is busy or unreachable, credentials are being rotated, or the guard's
+ * rejection is temporary.
+ */
 export function isTemporary(outcome: Exclude<Outcome<unknown>, { kind: 'done' }>): boolean {
   if (outcome.kind === 'unknown' || outcome.status === 429 || outcome.status === 401) return true;
   return outcome.status === 403 && guardSaysWait(outcome.message);

@@ -11,9 +11,9 @@ import { outsideOfWork } from '../util/works.ts';
 const SKEW_MS = 500;
 
 /**
- * The clocks of the machine. Linux stops its monotonic clock while the machine is suspended, but
- * not its uptime. So the difference between the two is added. It is read only after the wall clock
- * has jumped, as it does after a suspend. If the wall clock was only set, nothing changes.
+ * The real clock. Linux stops its monotonic clock while the machine is suspended, but not its uptime, so `now` adds the
+ * difference between the two. The uptime is read only after the wall clock has jumped, as it does after a suspend.
+ * Setting the wall clock does not affect `now`.
  */
 export function systemClock(): Clock {
   let suspended = 0;
@@ -46,7 +46,8 @@ export function systemClock(): Clock {
         timer = setTimeout(ring, Math.min(LONGEST_MS, Math.max(0, left)));
       };
       const ring = (): void => {
-        // Node may call a millisecond early. Callers that compare the time would then wait for another call.
+        // Node may fire a timer a millisecond early. Callers that compare the time would then miss their deadline
+        // check.
         const left = due - performance.now();
         if (left > 0) wait(left);
         else task();

@@ -30,9 +30,9 @@ export function reasonOf({ reason }: { readonly reason: unknown }): Error {
 }
 
 /**
- * Returns a signal that aborts as soon as one of these does, until `unlink` is called. Its listeners run in the
- * context of the caller, see `Works`. `AbortSignal.any` would leak memory: if one of the signals is itself a
- * combination that includes a time-out, Node 24 keeps the new signal forever.
+ * Returns a signal that aborts as soon as one of the given signals does, until `unlink` is called. Its listeners run in
+ * the caller's async context; see `TaskTracker`. `AbortSignal.any` would leak memory: if one of the signals is itself a
+ * combination that includes a timeout, Node 24 retains the new signal forever.
  */
 export function linked(given: readonly (AbortSignal | undefined)[]): {
   readonly signal: AbortSignal;
@@ -52,7 +52,7 @@ export function linked(given: readonly (AbortSignal | undefined)[]): {
   return { signal: controller.signal, unlink };
 }
 
-/** Checks `signal.aborted` again after an await. The compiler would assume that it has not changed. */
+/** Returns `signal.aborted`. A function, because TypeScript keeps a property narrowed across `await`. */
 export function isAborted(signal: AbortSignal | undefined): boolean {
   return signal?.aborted === true;
 }

@@ -13,9 +13,8 @@ const LIFETIME_MS = 365 * 24 * 3_600 * 1_000;
 const BACKDATE_MS = 3_600 * 1_000;
 
 /**
- * Creates an authority and a certificate for localhost. It uses P-256, whose keys take a millisecond. The few ASN.1
- * structures are written by hand: Node creates no certificates, node-forge has no P-256, and `@peculiar/x509` takes longer
- * to load than everything else together.
+ * Creates a CA and a serving certificate for localhost, with P-256 keys, which take a millisecond to generate. The few
+ * ASN.1 structures are encoded by hand; `docs/decisions.md` explains why.
  */
 export function createServingCertificate(wall: number, subject: string): ServingCertificate {
   const { generateKeyPairSync } = builtins.crypto;
@@ -50,7 +49,7 @@ export function createServingCertificate(wall: number, subject: string): Serving
   return { ca: pem(ca), certificate: pem(serving), key: String(key) };
 }
 
-/** Whether clients refuse the certificate at this time. */
+/** Whether the certificate has expired at this time. */
 export function hasExpired({ certificate }: ServingCertificate, wall: number): boolean {
   return new builtins.crypto.X509Certificate(certificate).validToDate.getTime() <= wall;
 }

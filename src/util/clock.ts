@@ -2,12 +2,12 @@
 export interface Clock {
   /** Milliseconds on a clock that never goes back and that includes the time while the machine was suspended. */
   now(): number;
-  /** Milliseconds since the epoch, for times that people read. This clock may be set. */
+  /** Milliseconds since the epoch, for human-readable timestamps. This clock may jump. */
   wall(): number;
   /** Calls `task` after `delay` milliseconds. The returned function cancels it. */
   schedule(delay: number, task: () => void): () => void;
   /**
-   * Runs `task` now, in the async context in which scheduled tasks run. By default that is the context of their caller.
+   * Runs `task` synchronously in the async context of scheduled tasks. If absent, tasks run in their caller's context.
    *
    * @internal
    */
@@ -15,9 +15,9 @@ export interface Clock {
 }
 
 /**
- * Starts work that may outlive the call that needs it first. It runs in the async context of `connect`, like all scheduled
- * tasks. Otherwise all renewals would belong to the trace of the request that took the first lock, and keep its data in
- * memory.
+ * Starts work that may outlive the call that triggers it. It runs in the async context of `connect`, like all scheduled
+ * tasks. Otherwise all renewals would belong to the trace of the request that took the first lock, and would keep that
+ * request's data in memory.
  */
 export function inBackground<T>({ background }: Clock, task: () => T): T {
   return background ? background(task) : task();

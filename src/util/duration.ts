@@ -33,14 +33,14 @@ export function limitOf(duration: Duration | undefined, what = 'timeout'): numbe
   return duration === undefined || duration === Infinity ? undefined : milliseconds(duration, what);
 }
 
-/** How long a hold may last, in milliseconds: undefined without a limit. */
+/** Converts the option `atMost`, the maximum duration of a hold, to milliseconds. Undefined means no limit. */
 export function atMostOf(duration: Duration | undefined): number | undefined {
   const limit = limitOf(duration, 'atMost');
   if (limit !== 0) return limit;
   throw invalid('atMost has to be longer than 0');
 }
 
-/** How long a session that nobody needs goes on, in milliseconds: undefined for the default. */
+/** Converts the option `restAfter`, the idle timeout of a session, to milliseconds. Undefined selects the default. */
 export function restOf(duration: Duration | undefined): number | undefined {
   if (duration === undefined) return undefined;
   const rest = limitOf(duration, 'restAfter') ?? Infinity;
@@ -66,13 +66,13 @@ export function textOfDuration(duration: unknown): string {
   return typeof duration === 'number' ? String(duration) : JSON.stringify(duration);
 }
 
-/** What to write instead of a number that is too small for milliseconds. Undefined if it can hardly mean seconds. */
+/** Returns a hint for a number so small that the user probably meant seconds. Returns undefined for other values. */
 export function meantSeconds(duration: unknown): string | undefined {
   const seconds = asSeconds(duration);
   return seconds && `numbers are milliseconds. For seconds, write ${seconds}`;
 }
 
-/** The same, for the end of a message about a timeout that has passed. */
+/** Like {@link secondsHint}, but formatted as the suffix of a timeout message. */
 export function hintOfSeconds(timeout: unknown): string {
   const seconds = asSeconds(timeout);
   return seconds ? `; numbers are milliseconds: for seconds, write ${seconds}` : '';
@@ -83,7 +83,7 @@ function asSeconds(duration: unknown): string | undefined {
   return `'${String(duration)}s'`;
 }
 
-/** About how long something has lasted, for people. */
+/** Formats an elapsed time for display, rounded down to seconds, minutes or hours. */
 export function spanText(milliseconds: number): string {
   const [size, unit] =
     milliseconds < 2 * UNITS.m

@@ -42,12 +42,12 @@ export function isError(value: unknown): value is Error {
   return value instanceof Error || Object.prototype.toString.call(value) === '[object Error]';
 }
 
-/** What was thrown or given as a reason, as an error. */
+/** Converts a thrown value or an abort reason to an Error. */
 export function asError(value: unknown): Error {
   return isError(value) ? value : new Error(String(value));
 }
 
-/** What `read` returns; undefined if it throws. */
+/** Returns the result of `read`, or undefined if it throws. */
 export function unlessThrown<T>(read: () => T): T | undefined {
   try {
     return read();
@@ -78,7 +78,7 @@ export function isLeaseholdError(
   return code === undefined || ('code' in error && error.code === code);
 }
 
-/** The error of a call that nobody can answer as it is. */
+/** Creates an `INVALID_ARGUMENT` error. */
 export function invalid(message: string, options?: ErrorOptions): LeaseholdError {
   return new LeaseholdError('INVALID_ARGUMENT', message, options);
 }

@@ -9,15 +9,18 @@ export type LeaseholdEvent =
   | { type: 'session-warning'; session: string; validForMs: number }
   /** `reason`: `expired`, `taken` or `deleted`. */
   | { type: 'session-lost'; session: string; reason: string; detail: string }
-  /** Without `deleted`, its empty Lease stays for a while, because a late write may refer to it. */
+  /**
+   * If `deleted` is false, the session's revoked Lease stays for a while, because a delayed write may still refer to
+   * it.
+   */
   | { type: 'session-ended'; session: string; deleted: boolean }
   /** `session` is that of the dead process, which held `lock` or waited for it. */
   | { type: 'session-revoked'; session: string; lock: string; unseenMs: number; proof: string }
-  /** Never reported. Programs written for version 0.1.0 may name it. */
+  /** Never emitted. It remains so that programs written for version 0.1.0 still compile. */
   | { type: 'session-revived'; session: string; lock: string }
   /** `position`: how many attempts wait before this one. */
   | { type: 'waiting'; lock: string; attempt: string; position: number }
-  /** A wait takes long. `why` names the holder, and for how long it has had the lock. */
+  /** An attempt has been waiting for a long time. `why` names the holder, and how long it has held the lock. */
   | { type: 'long-wait'; lock: string; attempt: string; waitedMs: number; why: string }
   /** `holder` is a session that is not renewed: the process seems dead, and loses the lock in `freeInMs`. */
   | {
@@ -28,7 +31,7 @@ export type LeaseholdEvent =
       unseenMs: number;
       freeInMs: number;
     }
-  /** `close()` waits for the work of these locks, elections and jobs, which was told to stop. */
+  /** `close()` is waiting for the work of these locks, elections and jobs, whose signal has been aborted. */
   | { type: 'close-waits'; work: readonly string[]; waitedMs: number }
   /** `how`: the lock was free, or was granted by another process, by a downgrade, or within this process. */
   | {
@@ -72,11 +75,11 @@ export type LeaseholdEvent =
   | { type: 'unreadable'; lease: string; detail: string }
   /** `lease` is empty while `connect` retries. */
   | { type: 'api-trouble'; lease: string; error: string }
-  /** What the API server says beside an answer, such as a guard that only warns. Once for each text. */
+  /** A warning from the API server, for example from a guard in warning mode. Emitted once for each text. */
   | { type: 'api-warning'; warning: string }
-  /** Somebody waits for a lock, and no server of this name answers for it. */
+  /** A call is waiting for a lock, and no lock server of this name is serving it. */
   | { type: 'server-trouble'; server: string; error: string }
-  /** After `server-trouble`: all of its locks can be had again. */
+  /** Follows `server-trouble`: all locks of these servers are available again. */
   | { type: 'server-answers'; server: string }
   | { type: 'leading'; election: string; identity: string; fence: bigint }
   | { type: 'leadership-warning'; election: string; validForMs: number }

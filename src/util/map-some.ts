@@ -1,4 +1,7 @@
-/** Calls `work` for each item, for `most` of them at a time. If one rejects, the others are still worked on. */
+/**
+ * Calls `work` for each item, with at most `concurrency` calls at a time. If one call rejects, the other workers
+ * continue.
+ */
 export async function mapSome<Item, Result>(
   items: readonly Item[],
   most: number,

@@ -1,4 +1,7 @@
-/** How many different texts are told. That of an admission policy may contain names. */
+/**
+ * Maximum number of distinct texts to report. Warnings of admission policies may contain object names, so their number
+ * is unbounded.
+ */
 const MOST_TOLD = 100;
 
 export function onceEach(tell: (text: string) => void): (text: string) => void {

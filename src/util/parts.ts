@@ -1,7 +1,7 @@
 import type { Clock, Random } from './clock.ts';
 import type { Observer } from './events.ts';
 
-/** Passed to all layers, which use no globals instead. */
+/** Dependencies that are injected into all layers instead of globals. */
 export interface Parts {
   readonly clock: Clock;
   readonly random: Random;

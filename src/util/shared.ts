@@ -1,6 +1,6 @@
 /**
- * What all copies of leasehold in this process share: an application and one of its packages may have a copy each, also of
- * different versions. The first copy that asks makes it.
+ * Returns a value that all copies of leasehold in this process share. An application and its dependencies may each have
+ * a copy, possibly of different versions. The first copy to call this function creates the value.
  */
 export function sharedByCopies<T extends object>(name: string, make: () => T): T {
   const key = Symbol.for(`leasehold ${name}`);

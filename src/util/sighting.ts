@@ -1,12 +1,13 @@
 /**
- * Since when this process has seen the same: a session without a renewal, a lock in the same hands, a run that
- * has not ended. It outlives the attempts that look, so that many short waits add up to a long one.
+ * Tracks since when this process has observed an unchanged value, such as a session that is not renewed, a lock with
+ * the same holder, or a run that has not ended. It outlives individual attempts, so that many short waits add up to a
+ * long one.
  */
 export class Sighting {
   #seen: string | undefined;
   #since = 0;
 
-  /** Takes in what is seen at `now`; returns since when it has been the same. */
+  /** Records the value observed at `now`. Returns since when it has been unchanged. */
   see(what: string, now: number): number {
     if (what !== this.#seen) {
       this.#seen = what;
@@ -15,12 +16,12 @@ export class Sighting {
     return this.#since;
   }
 
-  /** What was seen last; undefined before the first sight. */
+  /** The last observed value; undefined before the first observation. */
   get seen(): string | undefined {
     return this.#seen;
   }
 
-  /** Undefined before the first sight. */
+  /** When the value last changed; undefined before the first observation. */
   get since(): number | undefined {
     return this.#seen === undefined ? undefined : this.#since;
   }

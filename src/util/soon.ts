@@ -4,17 +4,17 @@ import { setImmediate } from 'node:timers';
 const nextTick = process.nextTick.bind(process);
 const immediate = setImmediate;
 
-/** Calls `task` when all sockets on which something has arrived have been read. */
+/** Calls `task` after the event loop has read all sockets that have data. */
 export function afterReads(task: () => void): void {
   immediate(task);
 }
 
-/** Calls `task` when the current code and all that follows from it at this moment is done. */
+/** Calls `task` with `process.nextTick`: after the current code, and before any further I/O. */
 export function atLast(task: () => void): void {
   nextTick(task);
 }
 
-/** Calls `task` after the current code and its microtasks. Test frameworks may replace `queueMicrotask`. */
+/** Calls `task` in a microtask. Avoids `queueMicrotask`, which test frameworks may replace. */
 export function soon(task: () => void): void {
   void Promise.resolve().then(task);
 }

@@ -1,6 +1,6 @@
 import type { Clock } from './clock.ts';
 
-/** Lets a loop sleep until there may be something new to look at. */
+/** Lets a loop sleep until it is notified of a change. */
 export class Wakeup {
   #pending = false;
   #resolve: (() => void) | undefined;
@@ -10,14 +10,14 @@ export class Wakeup {
     this.#resolve?.();
   };
 
-  /** Resolves at the next wake, or at once if one came since the last wait. */
+  /** Resolves at the next `wake`, or immediately if there was one since the last wait. */
   async wait(): Promise<void> {
     if (!this.#pending) await new Promise<void>((resolve) => (this.#resolve = resolve));
     this.#resolve = undefined;
     this.#pending = false;
   }
 
-  /** Does the same, but resolves after `delay` milliseconds at the latest. */
+  /** Like {@link wait}, but resolves after `delay` milliseconds at the latest. */
   async sleep(clock: Clock, delay: number): Promise<void> {
     const cancel = clock.schedule(Math.max(0, delay), this.wake);
     await this.wait();

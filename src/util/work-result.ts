@@ -2,12 +2,12 @@ import type { Readable } from 'node:stream';
 import { builtins } from './builtins.ts';
 import { invalid } from './errors.ts';
 
-/** What the compiler says about work that returns a generator. */
+/** The text that appears in the compiler error for work that returns a generator. */
 type ReadInside = 'this is read only after the work has ended: read it inside of the work';
 
 type IsLater<T> =
   T extends AsyncIterable<unknown>
-    ? // Streams and clients can be iterated, too, and can do more.
+    ? // Streams and clients are async iterables, too, but have more members than a generator.
       keyof T extends keyof AsyncGenerator
       ? true
       : false
@@ -15,7 +15,9 @@ type IsLater<T> =
       ? true
       : false;
 
-/** Has one element if `T` can only be read later. `any` and `never` say nothing. */
+/**
+ * A tuple with one element if `T` is evaluated lazily, and an empty one otherwise. `any` and `never` count as not lazy.
+ */
 type Later<T> = 0 extends 1 & T
   ? []
   : [T] extends [never]
@@ -24,18 +26,16 @@ type Later<T> = 0 extends 1 & T
       ? [1]
       : [];
 
-/**
- * Lets the compiler refuse work that returns a generator: the lock would be released before anybody reads it.
- */
-// Inside of generic functions `T` is not known. The compiler accepts their work because it compares the length of a tuple.
+/** Makes the compiler reject work that returns a generator: the lock would be released before the generator is read. */
+// In generic functions `T` is unknown. Comparing the length of a tuple makes the compiler accept their work anyway.
 export type Ended<T> = [...Later<T>]['length'] extends 1 ? ReadInside : unknown;
 
 /**
- * Runs work that has to be over when its promise resolves, as it loses then what it holds.
+ * Runs work that must be finished when its promise resolves, because its lock is released then.
  *
- * @returns what `work` returns
- * @throws what `work` throws; LeaseholdError `INVALID_ARGUMENT` if it returns a generator or a stream that is read later,
- * which is closed
+ * @returns the result of `work`
+ * @throws any error of `work`; LeaseholdError `INVALID_ARGUMENT` if it returns a generator or a stream, which is then
+ *   closed
  */
 export async function resultOf<T>(work: () => T | Promise<T>): Promise<T> {
   const result = await work();
@@ -47,14 +47,17 @@ export async function resultOf<T>(work: () => T | Promise<T>): Promise<T> {
   );
 }
 
-/** What generators and streams have, as far as it is needed here. */
+/** The methods of generators and streams that are needed to close them. */
 type Unread = Partial<
   Pick<Readable, 'on' | 'destroy'> & Pick<ReadableStream, 'cancel'> & Pick<AsyncGenerator, 'return'>
 >;
 
-/** Names what can only be read. Sockets, clients and cursors can be iterated, too, but work may open them for later. */
+/**
+ * Describes a result that is consumed lazily, or returns undefined. Sockets, clients and cursors are iterable, too, but
+ * are allowed: work may open them for later use.
+ */
 function unreadIn(result: object): string | undefined {
-  // Properties of other objects may load something, or throw.
+  // Do not access properties of other objects: a getter may have side effects or throw.
   if (!(Symbol.asyncIterator in result || Symbol.iterator in result)) return undefined;
   if (builtins.stream.isReadable(result as Readable) === true) {
     return isForLater(result as Readable) ? undefined : 'a stream';
@@ -64,20 +67,21 @@ function unreadIn(result: object): string | undefined {
     const isIterator = typeof next === 'function' && on === undefined;
     return isIterator || keysOf(result).length === 1 ? 'an async iterable' : undefined;
   }
-  // Iterators over memory have nothing to end. What a helper such as `map` reads cannot be seen.
+  // In-memory iterators have no `return` method. Iterator helpers such as `map` have one, but their source is unknown,
+  // so they are allowed.
   const isOpen = typeof next === 'function' && typeof end === 'function';
   const isHelper = Object.prototype.toString.call(result) === '[object Iterator Helper]';
   return isOpen && !isHelper ? 'a generator' : undefined;
 }
 
-/** Whether a stream has another use than to be read: an answer with its headers, or a socket. */
+/** Whether a stream has another use than being read: an HTTP response with headers, or a socket. */
 function isForLater(stream: Readable): boolean {
   if ('headers' in stream) return true;
   const isFed = '_transform' in stream && stream.listenerCount('unpipe') > 0;
   return 'write' in stream && !isFed;
 }
 
-/** The names of all that it has, but for those of every object. */
+/** Returns all keys of an object, including inherited ones, except those of `Object.prototype`. */
 function keysOf(one: object): readonly unknown[] {
   const prototype = Object.getPrototypeOf(one) as object | null;
   if (prototype === null) return [];
@@ -88,9 +92,9 @@ function keysOf(one: object): readonly unknown[] {
 async function close(unread: Unread): Promise<void> {
   try {
     if (unread.destroy) {
-      // Opening it may fail even after this.
+      // The stream may still emit an error from opening after it was destroyed.
       unread.on?.('error', () => undefined);
-      // What was piped into it would stay open.
+      // Also close the streams that were piped into this one, which would otherwise stay open.
       unread.on?.('unpipe', (source: Readable) => {
         if (source.listenerCount('data') === 0) void close(source);
       });
@@ -99,6 +103,6 @@ async function close(unread: Unread): Promise<void> {
     }
     await (unread.cancel ? unread.cancel() : unread.return?.(undefined));
   } catch {
-    // Somebody reads it already, or its own end has failed.
+    // The stream already has a reader, or its cleanup has failed.
   }
 }

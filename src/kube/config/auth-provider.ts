@@ -16,7 +16,8 @@ export function authProvider(config: KubeconfigContext, clock: Clock): Credentia
   return {
     interactive: false,
     obtain(refused) {
-      // The provider also caches refused credentials, forever if they have no expiry.
+      // The provider keeps returning rejected credentials from its cache, forever if they have no expiry. So create a
+      // new one.
       if (refused) source = create();
       return source.obtain(refused);
     },

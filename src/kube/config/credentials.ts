@@ -5,9 +5,9 @@ import { contents, isFields } from './kubeconfig-fields.ts';
 import type { KubeconfigContext } from './kubeconfig-context.ts';
 import { reread } from './reread.ts';
 
-/** Number of calls that may hang side by side. Each further one starts after twice the time. */
+/** The number of hanging calls from which each further call waits twice as long before it starts. */
 const MOST_AT_ONCE = 3;
-/** A program that does not answer within this time is considered stuck. */
+/** A plugin that does not return within this time is considered stuck. */
 const PATIENCE_MS = 30_000;
 /**
  * The delay after a run that failed, or that replaced rejected credentials. It starts well below a TTL, so that a holder
@@ -26,25 +26,29 @@ export interface Credentials {
   readonly onAccepted?: () => void;
 }
 
-/** Credentials from a program or a library. */
+/** Credentials from an exec plugin or a library. */
 export interface Given {
   readonly authorization: string | undefined;
   readonly certificate: Certificate;
-  /** When to ask for new ones, by the wall clock. If undefined, only when they are refused. */
+  /**
+   * When to refresh the credentials, by the wall clock. If undefined, they are refreshed only when the server rejects
+   * them.
+   */
   readonly expiresAt: number | undefined;
 }
 
 export interface CredentialSource {
-  /** @param refused - whether the API server has refused the last ones */
+  /** @param refused - whether the API server has rejected the previous credentials */
   obtain(refused: boolean): Promise<Given>;
-  /** Whether it may ask a person. Then no other call runs beside it. */
+  /** Whether the source may prompt the user. If so, calls never run concurrently. */
   readonly interactive: boolean;
 }
 
 /**
- * Gets credentials when they are first needed, have expired or were refused. All waiting requests share one call.
+ * Caches credentials, and obtains them on first use, on expiry and after a rejection. All waiting requests share one
+ * call.
  *
- * @param first - used until they are refused
+ * @param first - initial credentials, used until they are rejected
  */
 export function givenCredentials(
   source: CredentialSource,
@@ -107,8 +111,8 @@ export function givenCredentials(
 }
 
 /**
- * The credentials of a kubeconfig's user. If the user has a token or certificate and a plugin, the
- * plugin is called only when the others are refused.
+ * Returns the credentials of a kubeconfig user. If the user has both a plugin and a token or certificate, the plugin is
+ * called only after the token or certificate is rejected.
  *
  * @throws LeaseholdError `CONFIGURATION` if a file cannot be read, or no plugin can run
  */
@@ -137,7 +141,7 @@ function ownAuthorization(
   const token = bearer(user.token);
   const file = user.tokenFile;
   if (file !== undefined) {
-    // The token in the kubeconfig counts until the file can be read.
+    // Use the inline token of the kubeconfig until the file can be read.
     return reread(clock, () => bearer(contents(source, 'tokenFile', file).toString()), token);
   }
   const { username: name, password } = user;

@@ -46,7 +46,7 @@ function isExcluded(host: string, port: string, list: string): boolean {
   });
 }
 
-/** `example.com` includes its subdomains. `.example.com` and `*.example.com` mean only these. */
+/** `example.com` matches the domain and its subdomains. `.example.com` and `*.example.com` match only subdomains. */
 function isOfDomain(host: string, domain: string): boolean {
   const name = domain.replace(/^\*?\./, '');
   if (name === '') return false;

@@ -10,14 +10,14 @@ import { pem, flag, isFields, problem, text, texts, type Fields } from './kubeco
 import type { KubeconfigContext } from './kubeconfig-context.ts';
 
 const API = 'client.authentication.k8s.io';
-/** leasehold uses only what all of these versions have. */
+/** The supported versions. leasehold uses only fields that all of them have. */
 const API_VERSIONS = ['v1', 'v1beta1', 'v1alpha1'].map((version) => `${API}/${version}`);
 const KIND = 'ExecCredential';
 const STDIN = 0;
 
 /**
- * Gets credentials from a program, which it runs like kubectl: `KUBERNETES_EXEC_INFO` describes the
- * request, stdin is the terminal if the program may ask a person, and stderr is ours.
+ * Obtains credentials from an exec plugin, as kubectl does: `KUBERNETES_EXEC_INFO` describes the request, stdin is the
+ * terminal if the plugin may prompt the user, and stderr is inherited.
  *
  * @throws LeaseholdError `CONFIGURATION` if the kubeconfig names no program that can run
  */
@@ -40,7 +40,7 @@ export function execPlugin(
     ...variables(exec.env),
     KUBERNETES_EXEC_INFO: JSON.stringify({ kind: KIND, apiVersion, spec }),
   };
-  // Node's error contains the arguments, which may hold a secret. So it must not be the cause.
+  // Do not attach Node's error as the cause: it contains the arguments, which may include a secret.
   const notStarted = (error: NodeJS.ErrnoException): Error => {
     if (error.code !== 'ENOENT') return fault(error.message);
     const hint = stripVTControlCharacters(text(exec, 'installHint') ?? '');
@@ -73,7 +73,8 @@ export function execPlugin(
       }
       const given = credentialsIn(output);
       if (typeof given === 'string') throw fault(given);
-      // If our clock is ahead, every credential seems to have expired. Then the API server decides.
+      // If our clock is ahead, every new credential seems to have expired. Ignore the expiry then, and rely on a 401
+      // from the API server.
       const isAhead = given.expiresAt !== undefined && given.expiresAt <= clock.wall();
       return isAhead ? { ...given, expiresAt: undefined } : given;
     },

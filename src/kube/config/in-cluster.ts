@@ -48,7 +48,7 @@ export function inClusterAccess(
     if (!text) throw missing(file);
     return text;
   };
-  // Without a ca.crt, the authorities of Node count, as with client-go.
+  // Without a ca.crt, fall back to the default CAs, as client-go does.
   const tls = reread<AgentOptions>(clock, () => ({ ca: needed('ca.crt') }), {});
   const token = reread(clock, () => needed('token'));
   return {

@@ -3,10 +3,10 @@ import { isObject } from '../../util/json-fields.ts';
 import { LeaseholdError, textOf } from '../../util/errors.ts';
 import { Unquoted } from './kubeconfig-yaml.ts';
 
-/** The fields of a cluster, user or context as in the file, of any type. */
+/** The raw, unvalidated fields of a cluster, user or context. */
 export type Fields = Readonly<Record<string, unknown>>;
 
-/** Replaces bytes that are not UTF-8. */
+/** The character that the decoder substitutes for invalid UTF-8. */
 const REPLACED = '\uFFFD';
 
 /** The type of a field. Messages never quote a secret. */
@@ -23,9 +23,9 @@ const EXPECTED: Record<Kind, string> = {
 };
 
 /**
- * Refuses fields with a wrong type, which would be ignored otherwise: without quotes, `namespace: 2024` is a number.
+ * Rejects fields of the wrong type, which would otherwise be ignored: without quotes, `namespace: 2024` is a number.
  *
- * @param path - path of the fields in the file, with a final dot: `contexts[prod].context.`
+ * @param path - path of the fields in the file, with a trailing dot: `contexts[prod].context.`
  * @throws LeaseholdError `CONFIGURATION`
  */
 export function checkFields(source: string, path: string, fields: Fields, shape: Shape): void {

@@ -14,12 +14,12 @@ import {
 } from './kubeconfig-fields.ts';
 import { parseYaml } from './kubeconfig-yaml.ts';
 
-/** What counts in place of the context's own. */
+/** Values that override those of the context. */
 export interface KubeconfigOverrides {
   /** Names of a cluster and a user. */
   readonly cluster?: string | undefined;
   readonly user?: string | undefined;
-  /** The fields `as` and so on of the user. */
+  /** The user's impersonation fields: `as`, `as-groups` and so on. */
   readonly acting?: Fields;
 }
 
@@ -82,9 +82,8 @@ const EXEC: Shape = {
 };
 
 /**
- * Reads the same kubeconfig as kubectl: the given file, or else all files of `KUBECONFIG`, or else
- * `~/.kube/config`. If several files have an entry with the same name, the first one counts. Paths in
- * the result are absolute.
+ * Reads the same kubeconfig as kubectl: the given file, or else all files of `KUBECONFIG`, or else `~/.kube/config`. If
+ * several files have an entry with the same name, the first one wins. Paths in the result are absolute.
  *
  * @param context - the current context if undefined
  * @throws LeaseholdError `CONFIGURATION`

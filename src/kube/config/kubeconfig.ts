@@ -26,10 +26,10 @@ export interface KubeconfigChoice extends KubeconfigOverrides {
 }
 
 /**
- * Access with a kubeconfig, like kubectl. If credentials are refused or a plugin fails, it reads
- * the kubeconfig again, as the context may have new ones. It reads a `KubeConfig` object before each request.
+ * Returns cluster access from a kubeconfig, as kubectl does. If credentials are rejected or a plugin fails, the
+ * kubeconfig is reloaded, because it may have new credentials. A `KubeConfig` object is reloaded before each request.
  *
- * @throws LeaseholdError `CONFIGURATION` if there is none, or it cannot be read
+ * @throws LeaseholdError `CONFIGURATION` if there is no kubeconfig, or it cannot be read
  */
 export async function kubeconfigAccess(
   choice: KubeconfigChoice,
@@ -61,14 +61,14 @@ export async function kubeconfigAccess(
       return undefined;
     }
   };
-  /** The new content of the kubeconfig. It is used once it has provided credentials. */
+  /** The reloaded kubeconfig. It replaces the current one only after it has provided credentials. */
   let next: { config: KubeconfigContext; credentials: Promise<Credentials> } | undefined;
   const replace = async (now: KubeconfigContext): Promise<void> => {
     if (!next || !isDeepStrictEqual(now, next.config)) {
       next = { config: now, credentials: credentialsFor(now) };
     }
     const given = await next.credentials.catch((error: unknown) => {
-      // A file that it names may not exist yet.
+      // A file that the kubeconfig refers to may not exist yet; try again next time.
       next = undefined;
       throw error;
     });
@@ -101,7 +101,7 @@ export async function kubeconfigAccess(
         hasFailed = true;
         throw error;
       }
-      // The server may have refused the certificate.
+      // Reload the TLS settings, because the server may have rejected the client certificate.
       if (refused || now || credentials.certificate !== certificate) tls(true);
       return header;
     },
@@ -118,7 +118,7 @@ function isPlainHttp({ cluster }: KubeconfigContext): boolean {
   return cluster.server.startsWith('http:');
 }
 
-/** Omits the credentials if the server speaks plain http, like kubectl, as others could read them. */
+/** Drops the credentials if the server uses plain HTTP, as kubectl does, because they would be sent unencrypted. */
 function usable(config: KubeconfigContext): KubeconfigContext {
   return isPlainHttp(config) ? { ...config, user: { name: config.user.name } } : config;
 }
@@ -171,7 +171,7 @@ function tlsOf({ source, cluster, user }: KubeconfigContext, given: Certificate)
   return options;
 }
 
-/** The headers that ask the API server to act as another user. */
+/** Returns the impersonation headers. */
 export function impersonation(user: Fields): Record<string, string | string[]> {
   const headers: Record<string, string | string[]> = {};
   const name = text(user, 'as');

@@ -9,8 +9,8 @@ import { textOf } from '../../util/errors.ts';
 import { publicAuthorities, TCP_KEEP_ALIVE_MS, type ClusterAccess } from '../transport/sockets.ts';
 
 /**
- * How long a proxy may take to open a tunnel. This is less than the 10 s of a request, so that its
- * error names the proxy.
+ * Timeout for opening a tunnel. It is shorter than the default request timeout of 10 s, so that the error names the
+ * proxy.
  */
 const SILENCE_MS = 8_000;
 const DEFAULT_PORTS: Record<string, number> = { 'http:': 80, 'https:': 443 };
@@ -21,7 +21,7 @@ export interface Proxy {
   readonly url: URL;
   /** Where the proxy is configured, for messages. */
   readonly source: string;
-  /** The variable that lists exceptions, if there is one. */
+  /** The name of the environment variable that lists hosts to reach directly, if any. */
   readonly exceptions?: string;
 }
 
@@ -33,7 +33,7 @@ export function proxyAt(text: string, source: string): Proxy | undefined {
   return isProxy ? { url, source } : undefined;
 }
 
-/** Agents that reach the server through the proxy, or directly if there is none. */
+/** Returns the settings that route requests through the proxy. They are empty if there is no proxy. */
 export function wayThrough(
   proxy: Proxy | undefined,
   server: string,
@@ -73,7 +73,7 @@ function proxyAgents(
       try {
         await openTunnel(socket, proxy.url, isForwarded ? undefined : target);
       } catch (error) {
-        // Without the cause, which may contain the password of the proxy.
+        // Omit the cause, which may contain the proxy password.
         const { url, source, exceptions } = proxy;
         const advice = exceptions && `; if ${target.host} needs no proxy, add it to ${exceptions}`;
         const name = `proxy ${url.protocol}//${url.host} of ${source}`;
@@ -100,8 +100,8 @@ function proxyAgents(
 }
 
 /**
- * Like kubectl, it accepts an https proxy whose certificate is from the cluster's authority, and sends the client
- * certificate if the proxy asks for one. It also accepts certificates that this machine trusts.
+ * Returns the TLS settings for an HTTPS proxy. As in kubectl, the cluster's CA is trusted and the client certificate is
+ * sent on request. The system CAs are trusted, too.
  */
 function tlsToProxy({ ca = [], cert, key, rejectUnauthorized }: AgentOptions): ConnectionOptions {
   const authorities = [ca, publicAuthorities()].flat();
@@ -111,7 +111,7 @@ function tlsToProxy({ ca = [], cert, key, rejectUnauthorized }: AgentOptions): C
   };
 }
 
-/** The server, by a name that the proxy resolves, or by an address. */
+/** The API server's address. A hostname is resolved by the proxy. */
 interface Target {
   readonly host: string;
   readonly port: number;
@@ -129,7 +129,8 @@ function connectToProxy(proxy: URL, tls: ConnectionOptions): Socket {
  * Opens a tunnel to a server. After that, the socket is a connection to the server.
  *
  * @param socket - from {@link connectToProxy}; destroyed on failure
- * @param target - undefined if the proxy itself should answer: then it only waits for the connection
+ * @param target - undefined for a forwarding proxy, which needs no tunnel: the function then only waits for the
+ *   connection
  */
 async function openTunnel(socket: Socket, proxy: URL, target: Target | undefined): Promise<void> {
   const onSilence = (): void =>
@@ -161,7 +162,7 @@ async function openByHttp(socket: Socket, proxy: URL, { host, port }: Target): P
   const request = builtins.http.request({ method: 'CONNECT', path, headers, createConnection });
   const status = await new Promise<string>((resolve, reject) => {
     request.on('error', reject);
-    // Node emits this event for refusals, too.
+    // Node also emits this event when the proxy rejects the request.
     request.once('connect', ({ statusCode, statusMessage }) =>
       resolve(`${String(statusCode)} ${statusMessage ?? ''}`.trim()),
     );

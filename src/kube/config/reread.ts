@@ -5,13 +5,13 @@ import type { Clock } from '../../util/clock.ts';
 const READ_EVERY_MS = 30_000;
 
 /**
- * A value from files that are read again from time to time, as credentials are replaced while a
- * process runs. If `read` throws, the old value stays: a file may be missing for a moment, or a new
- * certificate may exist before its key.
+ * Caches a value that is periodically reloaded from files, because credentials are rotated while a process runs. If
+ * `read` throws, the old value is kept: a file may be missing for a moment, or a new certificate may be written before
+ * its key.
  *
- * @param first - the value until `read` succeeds, if the first call fails
- * @returns a function for the current value, which is the same object until it changes; call it
- * with `true` after a refusal to read at once
+ * @param first - the fallback value until `read` succeeds for the first time
+ * @returns a getter that returns the same object until the value changes; pass `true` after a rejection to reload
+ *   immediately
  * @throws the error of the first `read` if there is no `first`
  */
 export function reread<T>(clock: Clock, read: () => T, first?: T): (refused?: boolean) => T {

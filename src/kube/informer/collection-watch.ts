@@ -22,17 +22,17 @@ import { WatchEvent } from './watch-event.ts';
 import type { WatchStream } from './watch-stream.ts';
 
 export interface CollectionListener<Kept> {
-  /** All objects: at the start, and again if changes may have been missed. */
+  /** Receives all objects: at the start, and again whenever changes may have been missed. */
   listed(listed: Collected<Kept>): void;
   /** An object was created or changed. */
   written(kept: Kept): void;
-  /** An object was deleted. This was its last state. */
+  /** An object was deleted. The argument is its last state. */
   deleted(kept: Kept): void;
-  /** No changes arrive until `resumed` or `listed` is called. An error that this throws ends the watch. */
+  /** No changes arrive until `resumed` or `listed` is called. If this callback throws, the watch stops. */
   interrupted(failure: Failure, everListed: boolean): void;
   /** The watch continues, and no change was missed. */
   resumed?(): void;
-  /** The server has sent something, such as a bookmark or the end of the watch. */
+  /** The server has shown activity, for example by sending a bookmark or ending the watch. */
   heard?(): void;
 }
 
@@ -46,35 +46,38 @@ interface CollectionEnding {
   /** Whether changes may be missed if the next connection continues from the last version. */
   readonly missed: boolean;
   readonly failure: Failure | undefined;
-  /** Whether the server has sent nothing but the end. */
+  /** Whether the server ended the watch without sending any data. */
   readonly isSilent?: boolean;
 }
 
 /**
- * The server ends a watch after about this time. Until then it may be silent, as bookmarks are not guaranteed. So only a
- * connection that does not end in time is dead.
+ * The approximate `timeoutSeconds` of a watch. Bookmarks are not guaranteed, so an idle watch is normal. A connection
+ * is considered dead only if the server does not end the watch on time.
  */
 const LIFETIME_SECONDS = 90;
-/** Somebody has to grant a missing permission. In a deleted namespace it never comes. */
+/**
+ * Maximum backoff after a 403. It is long because an administrator has to grant the permission, which never happens in
+ * a deleted namespace.
+ */
 const MOST_FORBIDDEN_BACKOFF_MS = 80_000;
-/** The answers to a version that is too old or that the server does not know. */
+/** The statuses for a resourceVersion that is too old or unknown to the server. */
 const DOUBTS_VERSION: readonly number[] = [GONE, 400];
 
 /**
- * Follows all objects of a collection: a list, and a watch from its version on. A new connection continues from the last
- * version. If the server does not know that version any more (410), or the connection was dead, it lists again.
+ * Lists and watches a collection, like client-go's reflector. A new connection resumes from the last resourceVersion.
+ * If that version has expired (410), or the connection was dead, the collection is listed again.
  */
 export class CollectionWatch<Kept> {
   readonly #parts: WatchParts;
   readonly #collection: Collection;
   readonly #keep: (item: Listable) => Kept | undefined;
   readonly #listener: CollectionListener<Kept>;
-  /** Where the next watch continues; undefined if a list is needed. */
+  /** The resourceVersion from which the next watch resumes; undefined if a list is needed. */
   #version: string | undefined;
   #everListed = false;
   #interrupted = false;
 
-  /** @param keep - returns what to keep of an object; undefined for an object that nobody needs */
+  /** @param keep - transforms an object into the value to store; returns undefined to drop the object */
   constructor(
     parts: WatchParts,
     collection: Collection,
@@ -177,7 +180,7 @@ export class CollectionWatch<Kept> {
     return readConnection<CollectionEnding>(stream, clock, reader, signal).ended;
   }
 
-  /** @returns the end of the watch, if this event ends it */
+  /** Handles one event. Returns how the watch has ended if this event ends it. */
   #take(event: WatchEvent): CollectionEnding | undefined {
     if (event.type === 'ERROR') {
       const { code, message } = event.error();
@@ -186,7 +189,7 @@ export class CollectionWatch<Kept> {
     }
     const item: Listable = event.object();
     const { resourceVersion } = item.metadata;
-    // The next watch would ask for this version.
+    // Validate the version, because the next watch resumes from it.
     if (typeof resourceVersion !== 'string') throw new Error('an event does not tell its version');
     this.#version = resourceVersion;
     if (event.type === 'BOOKMARK') return undefined;

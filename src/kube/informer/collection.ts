@@ -16,10 +16,10 @@ export interface Listable {
   readonly metadata: { readonly resourceVersion?: string };
 }
 
-/** The objects at one moment, or what was kept of each. */
+/** The result of a list: a consistent snapshot of the transformed objects. */
 export interface Collected<Kept> {
   readonly items: readonly Kept[];
-  /** The server's clock at its first answer: milliseconds since the epoch. */
+  /** The server's time at the first page, in milliseconds since the epoch. */
   readonly serverTime: number | undefined;
   readonly resourceVersion: string;
 }
@@ -27,13 +27,13 @@ export interface Collected<Kept> {
 /** As in kubectl. */
 const PAGE_SIZE = 500;
 const PAGE_DEADLINE_MS = 30_000;
-/** How often a list starts again because the server has compacted its version. */
+/** Maximum number of times a list is restarted because its resourceVersion was compacted. */
 const MOST_RESTARTS = 3;
 export const GONE = 410;
 
 /**
- * Lists objects in pages and keeps what `keep` returns for each, so that not all of them are in memory at once. Drops an
- * object if that is undefined. Sends one GET for every 500 objects.
+ * Lists objects in pages, and stores only what `keep` returns for each, so that the full objects are never all in
+ * memory. Drops an object if `keep` returns undefined. Sends one GET for every 500 objects.
  */
 export async function collect<Kept>(
   requests: Requests,
@@ -86,7 +86,7 @@ async function collectOnce<Kept>(
   }
 }
 
-/** The current version of the collection; undefined if it cannot be read. Sends one GET. */
+/** Returns the current resourceVersion of the collection, or undefined if it cannot be read. Sends one GET. */
 export async function versionNow(
   requests: Requests,
   { path, selector }: Collection,
@@ -98,7 +98,7 @@ export async function versionNow(
   return unlessThrown(() => pageOf(outcome.body).resourceVersion);
 }
 
-/** A page, with the text that identifies the next one; that is empty for the last one. */
+/** Validates one page of a list. `next` is the continue token, which is empty on the last page. */
 function pageOf(body: unknown) {
   const { metadata, items } = body as { metadata?: unknown; items?: unknown };
   if (!isObject(metadata) || !(items === null || Array.isArray(items))) {

@@ -10,7 +10,7 @@ export class WatchEvent {
     this.line = line;
   }
 
-  /** @throws Error when the line is no event */
+  /** @throws Error if the line is not a watch event */
   static of(line: Buffer): WatchEvent {
     const match = /^\s*\{"type":"(ADDED|MODIFIED|DELETED|BOOKMARK|ERROR)"/.exec(
       line.toString('latin1', 0, 40),
@@ -24,9 +24,9 @@ export class WatchEvent {
   }
 
   /**
-   * The object of the event. Check it by `asLease` if it is a Lease.
+   * Parses the event's object. Validate a Lease with `asLease` afterwards.
    *
-   * @throws Error when the event's object cannot be read
+   * @throws Error if the object cannot be parsed
    */
   object(): Listable {
     const { object } = JSON.parse(this.line.toString('utf8')) as { object?: Partial<Listable> };
@@ -36,7 +36,10 @@ export class WatchEvent {
     return object as Listable;
   }
 
-  /** The object's version. It comes before everything that users can write, so the line need not be parsed. */
+  /**
+   * Returns the object's resourceVersion without parsing the line. This is safe because the field precedes all
+   * user-controlled fields.
+   */
   version(): bigint {
     const key = '"resourceVersion":"';
     const start = this.line.indexOf(key);

@@ -3,7 +3,7 @@ import type { Readable } from 'node:stream';
 
 /** The bytes of an open watch: lines of JSON. */
 export interface WatchStream {
-  /** Starts to read. Calls `onEnd` once, without an error if the server has ended the watch in order. */
+  /** Starts reading. Calls `onEnd` once, without an error if the server has ended the watch normally. */
   read(onBytes: (bytes: Buffer) => void, onEnd: (error?: Error) => void): void;
   /** Leaves new events in a buffer, if possible in the kernel, so that this process does not wake up. */
   pause(): void;
@@ -13,7 +13,7 @@ export interface WatchStream {
 
 /**
  * @param source - the stream to pause
- * @param close - ends the answer
+ * @param close - closes the response
  */
 export function watchStream(
   answer: Readable,
@@ -38,8 +38,8 @@ export function watchStream(
         over = true;
         onEnd(error);
       };
-      // TLS delivers one event at a time. Wait until all of them are there, as only the last one matters. By then Node has
-      // asked the socket for more, which would undo a pause.
+      // TLS delivers one event at a time. Batch them with `setImmediate`, because only the last one matters. This also
+      // defers the callback until after Node's next read from the socket, which would undo a pause.
       answer.on('data', (bytes: Buffer) => {
         if (arrived.push(bytes) === 1) setImmediate(deliver);
       });

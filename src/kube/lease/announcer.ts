@@ -1,12 +1,12 @@
 import type { Lease } from '../../protocol/lease.ts';
 
-/** Stands for the lock of an attempt that no Lease names: a lock server knows it. */
+/** Placeholder for the Lease name of an attempt on a lock server, whose locks have no Lease. */
 export const NO_LEASE = '-';
 
 /**
- * Is told what somebody has to release if this process dies: each session from its confirmed
- * creation until its end, each attempt from before its first request until it has left its lock,
- * and each term of an election from before the request that begins it until it has left the Lease.
+ * Records what the supervisor has to release if this process dies: each session from its confirmed creation until its
+ * end, each attempt from before its first request until it has been removed from its lock, and each election term from
+ * before the request that starts it until it has been removed from the Lease.
  */
 export interface Announcer {
   sessionBegan(session: AnnouncedSession): void;
@@ -18,8 +18,8 @@ export interface Announcer {
   /** Ends this term. Does nothing if another term of the election is announced. */
   termEnded(election: string, acquireTime: string): void;
   /**
-   * The last known Lease with an attempt or a term, so that nobody has to read it before settling
-   * it. It may be outdated. Undefined if this process does not follow the Lease any more.
+   * Records the last known Lease of an attempt or a term, so that the supervisor can settle it without a read. The
+   * Lease may be stale. It is undefined if this process no longer tracks it.
    *
    * @param key - the attempt id, or the name of the election's Lease
    */

@@ -10,31 +10,36 @@ import type { LeaseView } from './lease-view.ts';
 import { Trouble } from './trouble.ts';
 
 interface Look {
-  /** Whether an earlier write of this call may have been done without an answer. */
+  /** Whether an earlier write of this call has an unknown outcome, and so may have been applied. */
   readonly inDoubt: boolean;
-  /** Whether the state comes from an answer to this call: to its last read or write. */
+  /** Whether the state comes from the response to this call's last read or write, as opposed to a cache or watch. */
   readonly isFresh: boolean;
 }
 
-/** What to do about a Lease as it was last seen. */
+/** The next step for a Lease, given its last known state. */
 export type Decision<T> =
   | { readonly result: T }
-  /** Look again, at an answer of the API server. */
+  /** Read the Lease from the API server, and decide again. */
   | 'read'
-  /** One compare-and-swap. `done` makes the result from its answer; without it, the Lease is looked at again. */
+  /**
+   * Send one conditional write. `done` builds the result from the response; without `done`, `decide` is called again.
+   */
   | { readonly write: () => Promise<Outcome<unknown>>; readonly done?: (answer: unknown) => T };
 
-/** How long to pause after a failure: milliseconds. `met` throws if it is of no use to go on. See {@link Trouble}. */
+/**
+ * Computes the delay after a failure, in milliseconds. `onFailure` throws if the error is permanent. See
+ * {@link RetryPolicy}.
+ */
 export type Pace = Pick<Trouble, 'met' | 'conflict' | 'over'>;
 
-/** Where the latest known state comes from: a {@link LeaseView}, or reads alone. */
+/** The source of the latest known state: a {@link LeaseView}, or plain reads. */
 export type Sight = Pick<LeaseView, 'name' | 'state' | 'version' | 'changes' | 'read'>;
 
 interface Endurance {
   readonly clock: Clock;
-  /** For how many milliseconds it is tried. By default 30,000, or without end if there is a `signal`. */
+  /** How long to keep retrying, in milliseconds. The default is 30,000, or unlimited if there is a `signal`. */
   readonly patience?: number;
-  /** Ends the present pause when it aborts. */
+  /** Cuts backoff delays short once it is aborted. */
   readonly hurry?: AbortSignal | undefined;
 }
 
@@ -43,7 +48,7 @@ interface Circumstances extends Endurance {
   readonly pace: Pace;
 }
 
-/** What a change of a Lease works with that nobody watches. */
+/** Dependencies of a compare-and-swap on a Lease that has no watch. */
 export interface Workshop extends Endurance {
   readonly api: LeaseApi;
   /** Decides when to retry, and reports failures as events. By default they are not reported. */
@@ -53,14 +58,14 @@ export interface Workshop extends Endurance {
 const PATIENCE_MS = 30_000;
 
 /**
- * Changes one Lease by compare-and-swap. `decide` looks at the Lease as it was last seen, and names one write or ends the
- * call with a result. If a write is not known to be done, the Lease is looked at again. So no write is based on an older
- * state, and `decide` is the place for everything that must still be true:
+ * Changes one Lease by compare-and-swap. `decide` receives the last known state, and returns either one write or the
+ * result of the call. Unless a write is known to have succeeded, `decide` runs again on a newer state. So no write is based
+ * on a stale state, and all preconditions belong in `decide`:
  *
- *     change({ view, clock, pace }, (lease, { inDoubt }) => {
+ *     change({ view, clock, backoff }, (lease, { inDoubt }) => {
  *       // Deleted, or deleted and created again.
  *       if (lease?.metadata.uid !== shown.metadata.uid) return { result: 'gone' };
- *       // By somebody else, or by a write of this call whose answer was lost.
+ *       // Revoked by another process, or by a write of this call whose response was lost.
  *       if (isBlank(lease)) return { result: inDoubt ? 'done' : 'already' };
  *       if (clock.now() >= tooLate) return { result: 'given up' };
  *       return { write: () => api.replace(blanked(lease)), done: () => 'done' };
@@ -68,17 +73,17 @@ const PATIENCE_MS = 30_000;
  *
  * What happens after a write:
  *
- *     conflict, or the Lease is gone    look again at once; after more of them in a row, pause before
- *     no answer                         pause, read; `inDoubt` is true from then on
- *     refused for now                   pause, read
- *     refused for good                  throw the error of that refusal, unless `pace` allows to go on
+ *     conflict, or the Lease is gone    decide again immediately; back off first after repeated conflicts
+ *     no response                       back off, read; `inDoubt` is true from then on
+ *     transient rejection               back off, read
+ *     permanent rejection               throw, unless the backoff policy allows a retry
  *
  * Waiters, candidates and jobs wait for a watch or a tick between their writes, so they have loops of their own.
  *
- * To stop it from outside, pass a `signal`: nothing is sent once it has aborted, but what was sent may still take effect.
+ * To cancel the call, pass a `signal`: nothing is sent once it has aborted, but what was sent may still take effect.
  *
  * @returns undefined if `signal` aborted before there was a result
- * @throws LeaseholdError of a refusal; `API_UNREACHABLE` if it stays unknown whether the write was done; `API_ERROR` if
+ * @throws LeaseholdError for a rejection; `API_UNREACHABLE` if the outcome of the write stays unknown; `API_ERROR` if
  * others change the Lease faster than it can be written
  */
 export function change<T>(
@@ -96,7 +101,7 @@ export async function change<T>(
   const { view, clock, pace, signal } = how;
   const until = clock.now() + (how.patience ?? (signal ? Infinity : PATIENCE_MS));
   let look: Look = { inDoubt: false, isFresh: false };
-  /** Whether the state that is known is older than the last write. */
+  /** Whether the known state predates the last write, so that the Lease must be read again. */
   let isOld = false;
   const rest = async (failure: Failure, delay: number): Promise<void> => {
     if (clock.now() + delay >= until) throw givenUp(failure, view.name, look.inDoubt);
@@ -105,14 +110,15 @@ export async function change<T>(
   while (!signal?.aborted) {
     const state = isOld ? undefined : view.state();
     const deciding = state ? decide(state.lease, look) : 'read';
-    // Nothing may happen between a decision and its write, such as the end of a call whose operation is part of it.
+    // Do not await a synchronous decision. Nothing may run between a decision and its write: for example, a call whose
+    // operation is included in the write could be cancelled.
     const decision = deciding instanceof Promise ? await deciding : deciding;
     if (decision === 'read') {
       const read = await view.read({ signal });
       if (isAborted(signal)) return undefined;
       const isRead = read.kind === 'done' || isMissing(read);
       if (!isRead) await rest(read, pace.met(read, 'read'));
-      // If there is none, the watch may have told of an older one meanwhile.
+      // If the read returned 404, the watch may have delivered an older Lease in the meantime; that state is not fresh.
       const isKnown = read.kind === 'done' || view.state()?.lease === undefined;
       look = { ...look, isFresh: isRead && isKnown };
       isOld &&= !isRead;
@@ -128,12 +134,12 @@ export async function change<T>(
       look = { ...look, isFresh: !isOld };
       continue;
     }
-    // If a Lease is missing and cannot be created, its namespace is missing.
+    // A 404 for a create is not a conflict: it means that the namespace is missing.
     const hasChanged = isConflict(written) || (isMissing(written) && state?.lease !== undefined);
     const inDoubt = look.inDoubt || (written.kind === 'unknown' && written.sent);
     look = { inDoubt, isFresh: false };
     await rest(written, hasChanged ? pace.conflict() : pace.met(written, 'write'));
-    // Usually the watch has told of the change already.
+    // After a conflict, the watch has usually delivered the newer state already, so no read is needed.
     isOld = !hasChanged || view.version <= version;
   }
   return undefined;
@@ -144,10 +150,10 @@ interface Known {
 }
 
 /**
- * Does a {@link change} of a Lease that nobody watches. If the guard refuses a write until the Lease of somebody else has
- * expired, this throws and does not wait for that.
+ * Runs {@link change} on a Lease that has no watch. If the guard rejects a write until the Lease of another process has
+ * expired, this function throws instead of waiting.
  *
- * @param known - the Lease is read first if undefined
+ * @param known - the last known state; if undefined, the Lease is read first
  */
 export function compareAndSwap<T>(
   workshop: Workshop & { readonly signal: AbortSignal },

@@ -2,14 +2,14 @@ import type { LeaseOutcome } from '../outcome.ts';
 import type { LeaseView } from './lease-view.ts';
 
 /**
- * Whether a view is fresh enough for one call: newer than the start of the call, and than its last refused write. An older
- * view would put a waiter ahead of processes that queued later.
+ * Tracks whether a view is fresh enough for one call: newer than the start of the call, and newer than the call's last
+ * rejected write. With an older view, a waiter could jump ahead of processes that joined the queue after that view.
  */
 export class Freshness {
   readonly #view: LeaseView;
   /** `view.changes` at the start of the call; undefined when the view has become newer. */
   #atStart: number | undefined;
-  /** `view.changes` when a refused write was sent. */
+  /** `view.changes` when the last rejected write was sent. */
   #atRefusal: number | undefined;
 
   constructor(view: LeaseView, atStart = view.changes) {
@@ -17,7 +17,7 @@ export class Freshness {
     this.#atStart = atStart;
   }
 
-  /** Whether the view is too old. An event of the watch, or {@link read}, makes it fresh. */
+  /** Whether the view is too old. A watch event or {@link read} makes it fresh. */
   get isStale(): boolean {
     const { known, synced, changes } = this.#view;
     if (changes === this.#atRefusal) return true;

@@ -22,14 +22,20 @@ export interface RequestLimits {
   readonly deadline?: number;
   readonly signal?: AbortSignal | undefined;
   readonly lane?: Lane;
-  /** The owner of the changed fields in `managedFields`. A separate one keeps the time of the holder's last renewal. */
+  /**
+   * The owner of the changed fields in `managedFields`. Using a separate manager preserves the timestamp of the
+   * holder's last renewal.
+   */
   readonly fieldManager?: string;
 }
 
-/** The field manager of requests to the owner of a Lease. */
+/** The field manager for writes that ask the owner of a Lease to do something, such as to release it. */
 export const ASKER = 'leasehold-ask';
 
-/** The field managers of writes that end the session or the lock of another process. They show who it was, and when. */
+/**
+ * The field managers of writes that revoke the session or lock of another process. They record who revoked it, and
+ * when.
+ */
 export const REVOKER = {
   /** A waiter, after a TTL without a renewal. */
   waiter: 'leasehold-waiter',
@@ -42,16 +48,16 @@ export const REVOKER = {
 /** All requests that the protocol sends for the Leases of one namespace. */
 export interface LeaseApi {
   readonly namespace: string;
-  /** The last failure of each waiting call, and its time by our clock; see `lease/trouble`. */
+  /** The last failure of each waiting call, with its time on the local clock; see {@link RetryPolicy}. */
   readonly troubles: Map<string, { readonly error: LeaseholdError; readonly at: number }>;
   get(name: string, limits?: RequestLimits): Promise<LeaseOutcome>;
   /** Reads from the API server's cache. That is faster, but the Lease may be slightly old. */
   getCached(name: string, limits?: RequestLimits): Promise<LeaseOutcome>;
   create(lease: Lease, limits?: RequestLimits): Promise<LeaseOutcome>;
-  /** Replaces the object with this uid and resourceVersion, and no other. */
+  /** Replaces the Lease only if its uid and resourceVersion still match. */
   replace(lease: Lease, limits?: RequestLimits): Promise<LeaseOutcome>;
   patch(name: string, patch: LeasePatch, limits?: RequestLimits): Promise<LeaseOutcome>;
-  /** Deletes the object with this uid and resourceVersion, and no other. */
+  /** Deletes the Lease only if its uid and resourceVersion still match. */
   remove(lease: Lease, limits?: RequestLimits): Promise<Outcome<unknown>>;
   openWatch(
     name: string,
@@ -62,8 +68,8 @@ export interface LeaseApi {
 }
 
 /**
- * @param deadline - the default deadline of requests: milliseconds
- * @param isPermitted - whether the API server has listed all permissions that are needed
+ * @param deadline - the default request timeout, in milliseconds
+ * @param isPermitted - whether a rules review has confirmed all required permissions
  */
 export function leaseApi(
   requests: Requests,
@@ -118,7 +124,10 @@ export function leaseApi(
   };
 }
 
-/** If the answer to a write cannot be read, it may have been stored. That to a deletion is the deleted object or a Status. */
+/**
+ * Validates a successful response. If it is malformed, the outcome is unknown, because the write may have been applied.
+ * A DELETE returns either the deleted object or a Status.
+ */
 function leaseIn(outcome: Done<unknown>, name: string, isDeletion: boolean): LeaseOutcome {
   try {
     const { kind } = outcome.body as Lease;
@@ -138,7 +147,7 @@ function assertConditions(lease: Lease): { uid: string; resourceVersion: string 
   return { uid, resourceVersion };
 }
 
-/** Without `managedFields`, the server keeps them as they are. */
+/** Prepares a Lease for a write. Omitting `managedFields` makes the server keep them unchanged. */
 function complete(lease: Lease): Lease {
   const { managedFields: _, ...metadata } = lease.metadata;
   return { ...lease, apiVersion: LEASE_API_VERSION, kind: 'Lease', metadata };

@@ -13,7 +13,7 @@ export interface ListScope {
   readonly selector?: string | undefined;
 }
 
-/** The Leases at one moment, or what was kept of each. */
+/** The result of a list: a consistent snapshot of the Leases, or of values derived from them. */
 export interface LeaseList<Kept = Lease> extends Omit<Collected<Kept>, 'items'> {
   readonly leases: readonly Kept[];
 }

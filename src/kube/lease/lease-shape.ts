@@ -4,7 +4,7 @@ import type { Lease } from '../../protocol/lease.ts';
 const TEXTS = ['holderIdentity', 'acquireTime', 'renewTime', 'strategy', 'preferredHolder'];
 const NUMBERS = ['leaseDurationSeconds', 'leaseTransitions'];
 
-/** Checks that a value is a Lease, with all fields that other code relies on, and not JSON of a proxy. */
+/** Validates that a value is a Lease with all fields that other code relies on, and not arbitrary JSON from a proxy. */
 export function asLease(value: unknown, name?: string): Lease {
   const problem = problemOf(value, name);
   if (problem !== undefined) throw new Error(`what came is no Lease: ${problem}`);

@@ -9,9 +9,9 @@ import type { WatchedState } from './watch-reader.ts';
 import type { WatchEvent } from '../informer/watch-event.ts';
 
 /**
- * The latest known state of one Lease, from a watch, reads and the answers to writes, in any order. Half of all watch
- * events arrive before the answer to the write that caused them. The state may be old at any time, so act on it only by
- * compare-and-swap.
+ * Caches the latest known state of one Lease. It merges watch events, reads and write responses, which arrive in any
+ * order: half of all watch events arrive before the response to the write that caused them. The state may be stale at
+ * any time, so act on it only by compare-and-swap.
  */
 export class LeaseView {
   readonly name: string;
@@ -25,7 +25,7 @@ export class LeaseView {
   /** Number of accepted states. Shows whether the state has changed during a request. */
   #changes = 0;
   #watch: LeaseWatch | undefined;
-  /** Exists as long as the watch. */
+  /** Polls while the watch is lagging. Defined only while there is a watch. */
   #reads: StandInReads | undefined;
   #synced = false;
   #trouble: Failure | undefined;
@@ -41,8 +41,8 @@ export class LeaseView {
   }
 
   /**
-   * The latest known state: a Lease, or that there is none. Parses the last event of the watch. If that fails, it forgets
-   * the Lease and connects the watch again.
+   * Returns the latest known state; `lease` is undefined if the Lease does not exist. Parses the last watch event
+   * lazily. If parsing fails, the state is discarded and the watch reconnects.
    *
    * @returns undefined if no state is known
    */
@@ -74,7 +74,7 @@ export class LeaseView {
     return this.#synced;
   }
 
-  /** Why the watch could not connect at its last try. */
+  /** The failure of the watch's last connection attempt, if any. */
   get trouble(): Failure | undefined {
     return this.#trouble;
   }
@@ -85,7 +85,7 @@ export class LeaseView {
     return this.#lease !== undefined && JSON.stringify(this.#lease).includes(text);
   }
 
-  /** Calls `listener` after each change, each failure of the watch, and the end of a refusal. */
+  /** Calls `listener` after each change, after each watch failure, and when a rejected watch is accepted again. */
   subscribe(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
@@ -98,7 +98,7 @@ export class LeaseView {
   startWatch(): void {
     if (this.#watch) return;
     let changesAtOpening = this.#changes;
-    // The trouble of the previous watch may be over.
+    // The failure of the previous watch may no longer apply.
     this.#trouble = undefined;
     const reads = new StandInReads(this.#parts.clock, (signal) => this.read({ signal }));
     this.#reads = reads;
@@ -124,7 +124,7 @@ export class LeaseView {
         if (state.version >= this.#version) reads.settled();
       },
       nothingToReport: () => {
-        // Another request may have found the Lease since.
+        // Keep polling if another request has found the Lease in the meantime.
         if (!this.#event && !this.#lease) reads.settled();
       },
       trouble: (outcome) => {
@@ -154,7 +154,7 @@ export class LeaseView {
     this.#watch?.rest(delay);
   }
 
-  /** Reads the Lease with a linearizable GET, and accepts the answer. */
+  /** Reads the Lease with a linearizable GET, and updates the view. */
   async read(limits?: RequestLimits): Promise<LeaseOutcome> {
     const before = this.#changes;
     const outcome = await this.#api.get(this.name, limits);
@@ -167,9 +167,12 @@ export class LeaseView {
     return outcome;
   }
 
-  /** Accepts the answer to a write. `changes` is the value of {@link changes} before it: etcd may be restored. */
+  /**
+   * Updates the view with the response to a write. `changes` is the value of {@link changes} before the write; it is
+   * used to detect an etcd restore.
+   */
   wrote(lease: Lease, changes?: number): void {
-    // `managedFields` are the larger part of a small Lease, which stays in memory.
+    // Drop `managedFields` to save memory: they are most of a small Lease.
     const { managedFields: _, ...metadata } = lease.metadata;
     this.#accept({ ...lease, metadata }, versionOf(lease), this.#changes === changes);
   }
@@ -193,7 +196,8 @@ export class LeaseView {
 
   #accept(lease: Lease, version: bigint, even: boolean): void {
     if (version < this.#version && !even) return;
-    // If the version is the same, the answer is from before a deletion; or, with another uid, etcd was restored.
+    // With an equal version, the response is a duplicate or predates a deletion, so ignore it. The exception is a
+    // different uid, which means that etcd was restored.
     const isOther = (): boolean => even && this.state()?.lease?.metadata.uid !== lease.metadata.uid;
     if (this.#known && version === this.#version && !isOther()) return;
     this.#event = undefined;
@@ -209,7 +213,7 @@ export class LeaseView {
   }
 
   #accepted(version: bigint, isWatched = false): void {
-    // A working watch reports the same soon.
+    // A healthy watch will soon deliver the same state. Start polling if it does not.
     if (!isWatched) this.#reads?.owed(true);
     this.#known = true;
     this.#version = version;
@@ -217,7 +221,9 @@ export class LeaseView {
     this.#tell();
   }
 
-  /** The change may be that of one call, and its listeners serve others. */
+  /**
+   * Runs the listeners outside the async context of the call that caused the change, because they serve other calls.
+   */
   #tell(): void {
     inBackground(this.#parts.clock, () => {
       for (const listener of [...this.#listeners]) listener();

@@ -24,39 +24,45 @@ export interface WatchListener {
   opening(): void;
   /** The server has accepted the watch, but may not have reported a state yet. */
   opened(): void;
-  /** Reads the current Lease and accepts it, if the watch does not start with it. */
+  /** Reads the current Lease and updates the view. Used if the watch does not send an initial state. */
   read(signal: AbortSignal): Promise<LeaseOutcome>;
   state(state: WatchedState): void;
-  /** That read has found no Lease. So the watch has no initial state to report, and is not late. */
+  /** The initial read has found no Lease, so the watch has no initial state to deliver and is not lagging. */
   nothingToReport(): void;
-  /** The watch was interrupted and connects again. Until then, changes are not reported. */
+  /** The watch was interrupted and is reconnecting. Changes are not reported in the meantime. */
   trouble(failure: Failure): void;
 }
 
 interface LeaseEnding {
   readonly failure: Failure | undefined;
-  /** `refused`: the server does not support this way to open a watch; `doubtful`: perhaps it does not. */
+  /** `refused`: the server does not support this watch mode. `doubtful`: the server may not support it. */
   readonly way?: 'refused' | 'doubtful';
 }
 
-/** Servers usually send bookmarks once a minute, but do not guarantee that. So a silence proves nothing. */
+/**
+ * Reconnect after this long without data. Servers usually send a bookmark every minute but do not guarantee it, so this
+ * is not an error.
+ */
 const SILENCE_MS = 90_000;
 /** The server ends a watch after about this time. */
 const LIFETIME_SECONDS = 900;
-/** Without bookmarks, only that end shows that the connection works. */
+/**
+ * The lifetime of a watch without bookmarks. It is shorter, because only its timely end shows that the connection
+ * works.
+ */
 const SILENT_LIFETIME_SECONDS = 300;
-/** Answers that do not depend on how the watch is opened. */
+/** Error statuses that are unrelated to the watch mode, and so do not cause a fallback to another mode. */
 const PASSING_STATUS: readonly number[] = [401, 403, 404, 408, 410, 429, 502, 503, 504];
 
 interface WatchWay {
   readonly query: Readonly<Record<string, string>>;
   /** Whether the watch starts with the current state. If not, read the Lease once the watch is open. */
   readonly tellsStateNow: boolean;
-  /** Whether the server sends something about once a minute, even if the Lease does not change. */
+  /** Whether the server sends a bookmark about once a minute, even if the Lease does not change. */
   readonly hasBookmarks: boolean;
 }
 
-/** The best first. */
+/** The watch modes, in order of preference. */
 const WAYS: readonly [WatchWay, ...WatchWay[]] = [
   {
     query: {
@@ -73,14 +79,17 @@ const WAYS: readonly [WatchWay, ...WatchWay[]] = [
     tellsStateNow: false,
     hasBookmarks: true,
   },
-  // Some servers treat version 0 with bookmarks like the first way, which they do not support.
+  // Some servers treat version 0 with bookmarks like the first mode, which they do not support.
   { query: { resourceVersion: '0' }, tellsStateNow: false, hasBookmarks: false },
 ];
 
-/** Try the best way again after this time, as the server may have been upgraded or the error may have passed. */
+/**
+ * Try the preferred mode again after this time, because the server may have been upgraded or the error may have been
+ * transient.
+ */
 const FALLBACK_MS = 600_000;
 
-/** The ways that an API server has refused lately. All watches of one `LeaseApi` share them. */
+/** Tracks which watch modes an API server has rejected recently. Shared by all watches of one `LeaseApi`. */
 class WatchWays {
   static readonly #known = new WeakMap<LeaseApi, WatchWays>();
   #best = 0;
@@ -97,7 +106,10 @@ class WatchWays {
     return WAYS[this.#best] ?? WAYS[0];
   }
 
-  /** The server refuses this way. If it refuses all of them, the reason is another one, so start again with the best. */
+  /**
+   * Records that the server rejects this mode. If it rejects all modes, the mode is not the cause, so start again with
+   * the first.
+   */
   refused(way: WatchWay, now: number): void {
     const next = WAYS.indexOf(way) + 1;
     if (this.#best === 0) this.#until = now + FALLBACK_MS;
@@ -112,18 +124,19 @@ function wayAfter(way: WatchWay): WatchWay | undefined {
 /** A watch that goes on until it is stopped. */
 export interface LeaseWatch {
   readonly stop: () => void;
-  /** Connects again, as a state could not be read. */
+  /** Reconnects, because an event could not be parsed. */
   readonly restart: (error: unknown) => void;
   /**
-   * Leaves new events in the kernel's buffer for some milliseconds, so that a waiter at the end of a long queue does not
-   * wake up for each of them. Keep it well below a second, or the server ends the watch.
+   * Pauses reading for `delay` ms, so that a waiter at the end of a long queue does not wake up for every event. Events
+   * stay in the kernel's buffer. Keep the delay well below a second, or the server ends the watch.
    */
   readonly rest: (delay: number) => void;
 }
 
 /**
- * Watches one Lease by name, also after it was deleted and created again. After resets, timeouts, 410 and silence it
- * connects again and reports a new initial state. Of several events that arrive together it reports only the last.
+ * Watches one Lease by name, even across deletion and re-creation. After a reset, a timeout, a 410 or a long time
+ * without data, it reconnects and reports a new initial state. If several events arrive together, it reports only the
+ * last.
  */
 export function watchLease(
   api: LeaseApi,
@@ -137,10 +150,10 @@ export function watchLease(
   const { signal } = stopping;
   let stream: WatchStream | undefined;
   let connection: { readonly end: (ending: LeaseEnding) => void } | undefined;
-  /** How to open the next connection. If undefined, use the best way that the server has not refused. */
+  /** The mode of the next connection. If undefined, use the best mode that the server has not rejected. */
   let next: WatchWay | undefined;
   let resume: (() => void) | undefined;
-  /** Whether the last connection ended in silence, as it does behind a proxy that buffers the stream. */
+  /** Whether the last connection hit the idle timeout, as happens behind a proxy that buffers the stream. */
   let wasSilent = false;
 
   const connect = async (): Promise<Ending> => {
@@ -176,8 +189,9 @@ export function watchLease(
   };
 
   /**
-   * @param patience - how much longer the connection may be silent: milliseconds
-   * @param initial - `told`: the watch starts with the current state. Otherwise the result of a read: a Lease, or none
+   * @param idleTimeout - returns how much longer the connection may stay idle, in milliseconds
+   * @param initial - `told` if the watch sends the initial state; otherwise the result of the initial read: `done` for
+   *   a Lease, `refused` for a 404
    */
   const follow = async (
     body: WatchStream,
@@ -185,15 +199,16 @@ export function watchLease(
     initial: 'told' | 'done' | 'refused',
   ): Promise<LeaseEnding> => {
     const reader = new WatchReader(name, initial === 'told');
-    // If the read has found no Lease, there is no version to compare with, so an event may be older than the read.
+    // A 404 has no resourceVersion to compare with, so an event may be older than the read.
     let mayBeOld = initial === 'refused';
     if (mayBeOld && !wasSilent) listener.nothingToReport();
-    // After a silence, the connection first has to show that it works: by a bookmark, if there is no event.
+    // After an idle timeout, the new connection is trusted only once it has delivered an event or a bookmark.
     let isUnproven = mayBeOld && wasSilent;
     wasSilent = false;
     const doubtful = (): Pick<LeaseEnding, 'way'> =>
       reader.awaitsInitialState ? { way: 'doubtful' } : {};
-    // After a pause of the process, hundreds of events may come at once: one read at a time, for the latest of them.
+    // The latest event that must be verified by a read. After a process pause, hundreds may arrive at once, so only one
+    // read runs at a time.
     let doubted: WatchedState | undefined;
     const takeDoubted = (): WatchedState | undefined => {
       const state = doubted;
@@ -277,7 +292,7 @@ export function watchLease(
   };
 }
 
-/** Whether this status does not depend on how the watch is opened. */
+/** Whether this status is unrelated to the watch mode. */
 function isPassing(status: number | undefined): boolean {
   return status === undefined || status < 400 || PASSING_STATUS.includes(status);
 }

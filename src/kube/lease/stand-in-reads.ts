@@ -2,25 +2,26 @@ import type { Clock } from '../../util/clock.ts';
 import type { LeaseOutcome } from '../outcome.ts';
 
 /**
- * How long a watch may take to report its initial state, or a state that is already known. It is counted in steps, so that
- * a process that was paused first handles the events that have arrived meanwhile.
+ * How long a watch may lag before polling starts. The time is counted in several timer steps, so that a process that
+ * was paused first handles the events that arrived during the pause.
  */
 const PATIENCE_MS = 2_000;
 const STEPS = 4;
 const SHORTEST_PAUSE_MS = 2_000;
 const LONGEST_PAUSE_MS = 15_000;
-/** The pause between reads, as a part of the time since the last change. */
+/** The poll interval, as a fraction of the time since the last change. */
 const PART_OF_REST = 1 / 10;
 
 /**
- * Reads a Lease while its watch is late: it has not reported its initial state, or a change that a read or write has
- * shown. This happens if no watch can be opened, behind a proxy that buffers the stream, and on a half-dead connection.
+ * Polls a Lease while its watch is lagging: the watch has not delivered its initial state, or a change that a read or
+ * write has already revealed. This happens if no watch can be opened, behind a proxy that buffers the stream, and on a
+ * half-open connection.
  */
 export class StandInReads {
   readonly #clock: Clock;
   readonly #read: (signal: AbortSignal) => Promise<LeaseOutcome>;
   readonly #stopping = new AbortController();
-  /** Undefined while the watch owes nothing. */
+  /** Cancels the timer. Undefined while the watch is up to date. */
   #cancel: (() => void) | undefined;
   #since = 0;
 
@@ -29,13 +30,13 @@ export class StandInReads {
     this.#read = read;
   }
 
-  /** The watch still has to report a state. */
+  /** Records that the watch has yet to deliver a state. */
   owed(isNews: boolean): void {
     if (isNews || !this.#cancel) this.#since = this.#clock.now();
     if (!this.#cancel && !this.#stopping.signal.aborted) this.#wait(STEPS);
   }
 
-  /** The watch has reported the latest known state. */
+  /** Records that the watch has delivered the latest known state. */
   settled(): void {
     this.#cancel?.();
     this.#cancel = undefined;
@@ -56,7 +57,7 @@ export class StandInReads {
   async #look(): Promise<void> {
     const turn = this.#cancel;
     const outcome = await this.#read(this.#stopping.signal);
-    // The watch was settled meanwhile, and may be late again.
+    // The watch caught up during the read. If it is lagging again, a new timer is already running.
     if (this.#cancel !== turn) return;
     const rest = (this.#clock.now() - this.#since) * PART_OF_REST;
     const pause = Math.min(LONGEST_PAUSE_MS, Math.max(SHORTEST_PAUSE_MS, rest));

@@ -10,9 +10,12 @@ import { errorOf, isTemporary, retryAfterOf } from '../status-error.ts';
 
 const FIRST_RETRY_MS = 20;
 const MOST_RETRY_MS = 2_000;
-/** A call that is woken by changes still pauses for this time, or for its normal pause if that is shorter. */
+/** A change can cut a backoff short, but not below this time. */
 const LEAST_RETRY_MS = 100;
-/** After the first conflict the Lease is read at once. After further ones it pauses for a random time up to these. */
+/**
+ * After the first conflict, the Lease is read again immediately. After further ones, the delay is random, with a limit
+ * that doubles between these two values.
+ */
 const FIRST_CONFLICT_MS = 2;
 const MOST_CONFLICT_MS = 500;
 /**
@@ -20,17 +23,17 @@ const MOST_CONFLICT_MS = 500;
  * for minutes. If the denial lasts longer, the permission was removed.
  */
 const LONGEST_DENIAL_MS = 5 * 60_000;
-/** After this time without a denial, the next one counts as new. */
+/** After this time without a denial, the next denial starts a new period. */
 const DENIAL_PASSED_MS = 60_000;
-/** A trouble that lasts is reported again after this time. */
+/** A persistent error is reported again after this time. */
 const TELL_AGAIN_MS = 5 * 60_000;
 /** A broken connection is reported only if it is not replaced within this time. */
 const RECONNECT_MS = 2_000;
-/** Waiting calls retry more often than this, so an older failure is over. */
+/** Waiting calls retry more often than this, so an older failure is considered resolved. */
 const RECENT_MS = 30_000;
-/** The oldest failures are dropped if there are more. */
+/** Maximum number of recorded failures; the oldest is dropped first. */
 const MOST_REMEMBERED = 1_000;
-/** The key for the failures of the session, which all locks need. */
+/** The key for failures of the session, which affect all locks. */
 export const OF_SESSION = '';
 
 class Past {
@@ -38,7 +41,7 @@ class Past {
   #deniedSince = 0;
   #deniedLast = Number.NEGATIVE_INFINITY;
 
-  /** A permission of this client is denied. Returns since how many milliseconds. */
+  /** Records a permission denial. Returns for how many milliseconds requests have been denied. */
   denied(now: number): number {
     if (now - this.#deniedLast > DENIAL_PASSED_MS) this.#deniedSince = now;
     this.#deniedLast = now;
@@ -51,11 +54,11 @@ class Past {
 }
 
 /**
- * The policy for requests that fail, made for one call that waits: decides which refusals may pass, how long to pause
- * before the next request, and when to report the trouble with the event `api-trouble`.
+ * The retry policy of one waiting call. It decides which errors are transient, how long to back off, and when to emit
+ * the event `api-trouble`.
  */
 export class Trouble {
-  /** For commands, which report only their result. */
+  /** Returns a policy that emits no events, for CLI commands, which report only their result. */
   static silent(
     { api, clock }: { readonly api: LeaseApi; readonly clock: Clock },
     lease: string,
@@ -72,14 +75,14 @@ export class Trouble {
   #conflict = 0;
   /** Failures of the call's own requests. */
   readonly #past = new Past();
-  /** Failures of its watch or its renewals. */
+  /** Failures of the call's watch or renewals. */
   readonly #pastLooks = new Past();
-  /** Since when the watch or the renewals have failed. */
+  /** When the watch or the renewals started failing. */
   #failingSince: number | undefined;
 
   /**
-   * @param how - `what`: for messages, such as `lock invoices`; `most`: the longest pause before it is tried again, in
-   * milliseconds; `key`: what {@link troubleOf} looks up, by default the Lease's name
+   * @param options - `what`: the subject for messages, such as `lock invoices`; `most`: the maximum backoff, in
+   *   milliseconds; `key`: the key for {@link recentErrorOf}, by default the Lease's name
    */
   constructor(
     source: { readonly api: LeaseApi; readonly parts: Parts },
@@ -99,7 +102,7 @@ export class Trouble {
     this.#source.api.troubles.delete(this.#how.key);
   }
 
-  /** Returns the pause after a failed request: milliseconds. Throws if the refusal will not pass. */
+  /** Returns the backoff after a failed request, in milliseconds. Throws if the error is permanent. */
   met(outcome: Failure, action: string): number {
     const error = errorOf(outcome, `${action} ${this.#how.what}`);
     if (!this.#mayPass(outcome, this.#past)) throw error;
@@ -112,14 +115,14 @@ export class Trouble {
     return delay;
   }
 
-  /** Waits until it is worth trying again, or until `signal` aborts. */
+  /** Waits for the backoff after a failed request, or until `signal` aborts. */
   async wait(outcome: Failure, action: string, signal?: AbortSignal): Promise<void> {
     await pause(this.#source.parts.clock, this.met(outcome, action), signal);
   }
 
   /**
-   * Does the same, but also returns when `wakeup` reports a change. It always pauses for a short time, so that frequent
-   * changes do not cause many requests to a failing server.
+   * Like {@link wait}, but returns early when `wakeup` reports a change. It always waits a short time, so that frequent
+   * changes do not flood a failing server with requests.
    */
   async waitOrWake(
     outcome: Failure,
@@ -134,16 +137,14 @@ export class Trouble {
     await wakeup.sleep(clock, delay - least);
   }
 
-  /** Call it after a conflict. Returns the pause before the next read, in milliseconds, which grows each time. */
+  /** Returns the backoff after a conflict, in milliseconds. It grows with each consecutive conflict. */
   conflict(): number {
     const delay = this.#conflict * this.#source.parts.random();
     this.#conflict = Math.min(MOST_CONFLICT_MS, this.#conflict * 2 || FIRST_CONFLICT_MS);
     return delay;
   }
 
-  /**
-   * Sends a request until it succeeds, is refused for good, or `signal` aborts. Only for requests that may be done twice.
-   */
+  /** Sends a request until it succeeds, fails permanently, or `signal` aborts. Use it only for idempotent requests. */
   async retry<T>(
     send: () => Promise<Outcome<T>>,
     action: string,
@@ -157,12 +158,12 @@ export class Trouble {
     }
   }
 
-  /** Reports the failure of a watch, if any. Returns it if it will not pass. */
+  /** Reports the failure of a watch, if any. Returns the error if it is permanent. */
   ofWatch({ trouble }: Pick<LeaseView, 'trouble'>): LeaseholdError | undefined {
     return this.#look(trouble, 'watch');
   }
 
-  /** An API for renewals that reports their failures. */
+  /** Returns a `LeaseApi` that reports failed renewals. */
   ofHeartbeat(): LeaseApi {
     const { api } = this.#source;
     const replace: LeaseApi['replace'] = async (lease, limits) => {
@@ -208,12 +209,12 @@ export class Trouble {
   }
 }
 
-/** Whether the server works: a conflict, a missing Lease, or an expired version. */
+/** Whether the failure is a normal response of a healthy server: a conflict, a missing Lease, or an expired version. */
 function isAnswered(outcome: Failure): boolean {
   return isConflict(outcome) || isMissing(outcome) || outcome.status === 410;
 }
 
-/** The last failure of a call that has waited for this Lease since `since`; undefined if there was none. */
+/** Returns the latest recent failure for this Lease or the session since `since`, or undefined if there was none. */
 export function troubleOf(
   { api, parts }: { readonly api: LeaseApi; readonly parts: Pick<Parts, 'clock'> },
   lease: string,

@@ -6,7 +6,10 @@ import { WatchEvent } from '../informer/watch-event.ts';
 export interface WatchedState {
   readonly event: WatchEvent | undefined;
   readonly version: bigint;
-  /** Whether it is the first state of a connection. It counts even if its version is lower than the known one. */
+  /**
+   * Whether this is the first state of a connection. It may be accepted even if its version is lower than the known
+   * one.
+   */
   readonly initial: boolean;
 }
 
@@ -43,14 +46,14 @@ export class WatchReader {
     return this.#initial;
   }
 
-  /** The last state that these bytes report, if any. */
+  /** Returns the last state in these bytes, if any. */
   read(bytes: Buffer): WatchedState | undefined {
     let last: WatchedState | undefined;
     for (const line of this.#splitter.push(bytes)) {
       const event = WatchEvent.of(line);
       if (event.type === 'ERROR') throw new WatchError(event.error());
       this.#hasRead = true;
-      // Check the deleted object here, as it is not kept.
+      // Validate a deleted object here, because it is not stored and so never parsed later.
       if (event.type === 'DELETED') asLease(event.object(), this.#name);
       const state = this.#initial ? this.#readInitial(event) : readChange(event);
       if (state) last = { ...state, initial: state.initial || (last?.initial ?? false) };

@@ -8,7 +8,7 @@ import type { LeaseApi } from './lease-api.ts';
 
 interface Written {
   readonly outcome: Outcome<unknown>;
-  /** The record as a PUT has left it. Before a deletion, that is the empty record which the guard wants to see. */
+  /** The Lease that a PUT has returned. For a deletion, this is the emptied record, if the guard required one first. */
   readonly lease: Lease | undefined;
 }
 

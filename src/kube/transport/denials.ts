@@ -3,25 +3,28 @@ import type { Outcome, Refused } from '../outcome.ts';
 import type { KubeRequest, Requests } from './transport.ts';
 
 const VERBS = ['get', 'watch', 'post', 'put', 'patch', 'delete'];
-/** One of several API servers may say that it is ready, and another one deny the request. */
+/**
+ * How often a denial is confirmed. With several API servers, one may report that it is ready while another denies the
+ * request.
+ */
 export const ROUNDS = 4;
 const FAILED_CHECK = /^\[-\]\S+ failed/m;
 /** The checks of `/readyz` that fail only during startup. Others, such as `etcd` or `kms-providers`, do not affect RBAC. */
 const FAILED_STARTUP_CHECK = /^\[-\](informer-sync|poststarthook\/\S+) failed/m;
 
 /**
- * Tells a denial that may pass from a missing permission. After a restart, kube-apiserver denies all requests of ordinary
- * users until its caches are filled.
+ * Distinguishes a transient denial from a missing permission. After a restart, kube-apiserver denies all requests of
+ * ordinary users until its caches have synced.
  */
 export class Permissions {
   readonly #granted: Set<string>;
-  /** What API servers that had started denied, again and again. */
+  /** The verbs that fully started API servers have denied repeatedly. */
   readonly #missing = new Set<string>();
   readonly #isStarting: () => Promise<boolean>;
 
   /**
-   * @param areKnown - whether the API server has listed all permissions
-   * @param isStarting - asks the API server whether it is not ready yet
+   * @param areKnown - whether a rules review has confirmed all permissions
+   * @param isStarting - checks whether the API server is still starting
    */
   constructor(areKnown: boolean, isStarting: () => Promise<boolean>) {
     this.#granted = new Set(areKnown ? VERBS : []);
@@ -29,10 +32,11 @@ export class Permissions {
   }
 
   /**
-   * Sends a request, and marks its denial (403) as `mayPass` if the client had the permission before, or if the API
+   * Sends a request, and marks a denial (403) as `mayPass` if the client had the permission before, or if the API
    * server has just started.
    *
-   * @param look - sends a GET. Called if this verb was never granted: if the GET is permitted, only this verb is missing
+   * @param probe - sends a GET. Called if this verb was never granted: if the GET is permitted, only this verb is
+   *   missing
    */
   async judge<T>(
     verb: string,
@@ -49,20 +53,23 @@ export class Permissions {
         (this.#granted.size > 0 && !isPermitted(await look()));
       if (isForNow) return { ...outcome, mayPass: true };
       if (round > ROUNDS) this.#missing.add(verb);
-      // A denied request was not done, so it can be sent again. Another API server may answer it.
+      // A denied request had no effect, so it is safe to resend. Another API server may receive it.
       else outcome = await send();
     }
     if (isPermitted(outcome)) this.#granted.add(verb);
     return outcome;
   }
 
-  /** Whether the user had this permission. Who has any other one may also read. */
+  /** Whether the user had this permission before. A user with any other permission is assumed to have had `get`. */
   #had(verb: string): boolean {
     return this.#granted.has(verb) || (verb === 'get' && this.#granted.size > 0);
   }
 }
 
-/** Asks the API server whether it is still starting. Of several, the same one may answer if the lane is the same. */
+/**
+ * Checks whether the API server is still starting. Pass the lane of the denied request, so that the check is likely to
+ * reach the same replica.
+ */
 export async function isStarting(
   requests: Requests,
   limits: Pick<KubeRequest, 'deadline' | 'lane'>,
@@ -76,16 +83,18 @@ export async function isStarting(
     // No response, or a server error without the list of checks, proves nothing: the server may be restarting.
     return status === undefined || status >= 500;
   }
-  // Every user may ask this, but only after the server has read its roles.
+  // Every user may read `/readyz`, but only after the server has loaded its roles.
   return ready.status === 429 || ready.message.includes('cannot get path "/readyz"');
 }
 
-/** Each server has these roles from its start. So it has not read any yet, even if it says that it is ready. */
+/**
+ * Whether the server has not loaded any roles yet, even if it reports that it is ready. These three roles always exist.
+ */
 export function knowsNoRoles({ message }: Pick<Refused, 'message'>): boolean {
   return /"system:(basic-user|discovery|public-info-viewer)" not found/.test(message);
 }
 
-/** Whether the user lacks the permission. Admission also answers with 403, but refuses the object and not the user. */
+/** Whether the user lacks the permission. Admission also responds with 403, but it rejects the object, not the user. */
 function isDenied(outcome: Outcome<unknown>): outcome is Refused {
   if (outcome.kind !== 'refused' || outcome.status !== 403 || guardRefuses(outcome.message)) {
     return false;
@@ -94,7 +103,10 @@ function isDenied(outcome: Outcome<unknown>): outcome is Refused {
   return !/exceeded quota|denied (the )?request/.test(outcome.message);
 }
 
-/** Whether the user has the permission. The server checks that first. */
+/**
+ * Whether the outcome proves that the user has the permission. The server checks authorization before it processes a
+ * request.
+ */
 function isPermitted(outcome: Outcome<unknown>): boolean {
   if (outcome.kind === 'refused') return ![401, 429].includes(outcome.status) && !isDenied(outcome);
   return outcome.kind === 'done';

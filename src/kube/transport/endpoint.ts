@@ -14,18 +14,18 @@ export type RequestHeaders = Readonly<Record<string, string | string[]>>;
 interface Address {
   readonly host: string;
   readonly port: number;
-  /** The name in the certificate, unless the TLS settings have another one; empty for an IP address. */
+  /** The TLS server name, unless the TLS settings override it; empty for an IP address. */
   readonly servername: string;
 }
 
-/** The address of the API server, and what every request to it needs. */
+/** The address of the API server, and the headers that all requests share. */
 export class Endpoint {
   readonly secure: boolean;
   readonly address: Address;
   readonly #access: ClusterAccess;
   readonly #clock: Clock;
   readonly #prefix: string;
-  /** Of the last request. */
+  /** The headers of the last request, reused until the credentials change. */
   #headers: RequestHeaders = {};
 
   constructor(access: ClusterAccess, clock: Clock) {
@@ -49,10 +49,10 @@ export class Endpoint {
   }
 
   /**
-   * The headers of every request. Returns an Error if there are no credentials before the deadline, as a plugin may hang
-   * or wait for the user.
+   * Returns the headers for a request. Returns an Error if there are no credentials before the deadline, because a
+   * plugin may hang or wait for the user.
    *
-   * @param refused - whether the server has refused the last credentials (401), so that new ones are needed
+   * @param refused - whether the server has rejected the last credentials (401), so that new ones are needed
    * @param deadline - milliseconds from now
    */
   async headers(
@@ -85,7 +85,7 @@ export class Endpoint {
     return this.secure ? builtins.https.request(options) : builtins.http.request(options);
   }
 
-  /** Without a promise if the credentials are at hand, as in a Pod. */
+  /** Returns the headers synchronously if the credentials are available, as they are in a Pod. */
   #given(refused: boolean): RequestHeaders | Error | Promise<RequestHeaders | Error> {
     try {
       const authorization = this.#access.authorization(refused);
@@ -97,7 +97,7 @@ export class Endpoint {
   }
 
   #with(authorization: string | undefined): RequestHeaders {
-    // Read after the credentials, as both may have changed.
+    // Read these after the credentials, because obtaining credentials may reload the kubeconfig.
     const { headers: more, forwarding } = this.#access;
     if (!more && authorization !== undefined && this.#headers.authorization === authorization) {
       return this.#headers;
@@ -109,7 +109,7 @@ export class Endpoint {
       ...forwarding,
       ...(authorization === undefined ? {} : { authorization }),
     };
-    // A line break would begin another header.
+    // Reject invalid characters: a line break would inject another header.
     for (const [name, value] of Object.entries(headers)) {
       if ([value].flat().some((text) => /[^\t\x20-\x7e\x80-\xff]/.test(text))) {
         throw new Error(`the header ${name} has a character that it cannot have`);

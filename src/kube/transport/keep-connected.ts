@@ -10,18 +10,18 @@ const FIRST_BACKOFF_MS = 20;
 const MOST_BACKOFF_MS = 5_000;
 
 export interface Ending {
-  /** Undefined if it ended in order. */
+  /** Undefined if the connection ended normally. */
   readonly failure: Failure | undefined;
-  /** Another way to open the watch is tried, without a pause. */
+  /** Reconnect without backoff, to try another watch mode. */
   readonly isAtOnce?: boolean;
 }
 
 /**
- * Keeps a watch connected until `signal` aborts. The pauses between connections grow, also if they end in order, as a
- * server may end every watch at once. A connection that lasts for 5 seconds resets the pause.
+ * Keeps a watch connected until `signal` aborts. The backoff grows even if connections end normally, because a server
+ * may end every watch immediately. A connection that lasts for 5 seconds resets the backoff.
  *
  * @param connect - opens one connection, and resolves when it has ended
- * @param mostForbidden - the longest pause if a permission is missing: milliseconds
+ * @param maxForbiddenBackoff - the maximum backoff after a 403, in milliseconds
  */
 export async function keepConnected(
   { clock, random }: { readonly clock: Clock; readonly random: Random },
@@ -43,13 +43,13 @@ export async function keepConnected(
 }
 
 export interface ConnectionReader<End> {
-  /** How much longer the server may be silent: milliseconds. */
+  /** Returns how much longer the connection may stay idle, in milliseconds. */
   patience(): number;
-  /** Returns how the connection ends, if these bytes end it. Errors go to `broken`. */
+  /** Handles received bytes. Returns a result if they end the connection. If it throws, `broken` is called. */
   read(bytes: Buffer): End | undefined;
   broken(error: unknown): End;
   silent(): End;
-  /** The stream has ended: in order if there is no error. */
+  /** Called when the stream has ended; `error` is undefined for a normal end. */
   ended(error: Error | undefined): End;
 }
 

@@ -2,7 +2,7 @@ import type { Readable } from 'node:stream';
 
 const MAX_RESPONSE_BYTES = 64 * 1024 * 1024;
 
-/** Reads all bytes of an answer. Returns an Error if it breaks off or is too large. */
+/** Reads a whole response body. Returns an Error if it is truncated or too large. */
 export function readBody(answer: Readable): Promise<Buffer | Error> {
   let chunks: Buffer[] = [];
   let size = 0;
@@ -26,9 +26,9 @@ export function readBody(answer: Readable): Promise<Buffer | Error> {
 }
 
 /**
- * Returns `resolve` for listeners of a request or its answer. Node keeps the first ones of each connection in memory as long
- * as the connection, and with them `resolve`, its promise, and the value: up to a page of 500 objects. So `resolve` is
- * forgotten after the first call.
+ * Wraps `resolve` so that the reference to it is dropped after the first call. Node keeps the first request and
+ * response of a connection, with their listeners, in memory for the lifetime of the connection. They would otherwise
+ * retain `resolve`, its promise, and the value: up to a page of 500 objects.
  */
 export function forgetful<T>(resolve: (value: T) => void): (value: T) => void {
   let present: typeof resolve | undefined = resolve;

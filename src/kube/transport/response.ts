@@ -21,17 +21,18 @@ interface StatusBody {
   details?: { causes?: unknown } | null;
 }
 
-/** Limits messages for people. Those of the guard are shorter. */
+/** Error messages are truncated to this length. The guard's messages are shorter. */
 const MOST_MESSAGE_CHARACTERS = 4_096;
-/** API servers ask for a few seconds. A longer pause would cost every session. */
+/** Caps `Retry-After`. API servers request a few seconds; a much longer delay would let every session expire. */
 const MOST_RETRY_AFTER_MS = 60_000;
 const MAX_LOCATION_CHARACTERS = 300;
 /** Enough for the list of checks that `/readyz` returns, which has about 2 KiB. */
 const MAX_TEXT_BYTES = 16_384;
 
 /**
- * Reads the outcome of a request from its HTTP answer. Only refusals of the API server itself count, as the 404 of a proxy
- * does not prove that a Lease is missing. They are `Status` objects, except for 429.
+ * Converts an HTTP response to an outcome. Only rejections by the API server itself count as `refused`, because a 404
+ * from a proxy does not prove that a Lease is missing. The API server's rejections are `Status` objects, except for
+ * 429.
  */
 export function readAnswer<T>(status: number, headers: ResponseHeaders, bytes: Buffer): Outcome<T> {
   const retryAfter = retryAfterOf(headers);
@@ -89,7 +90,7 @@ function causesOf({ details }: StatusBody): Refused['causes'] {
   return Array.isArray(details?.causes) ? details.causes.filter(isObject) : [];
 }
 
-/** The pause that the server asks for: milliseconds. The API server sends whole seconds, never a date. */
+/** Returns `Retry-After` in milliseconds. The API server sends whole seconds, never a date. */
 function retryAfterOf(headers: ResponseHeaders): number | undefined {
   const text = headers['retry-after'] ?? '';
   if (!/^[0-9]+$/.test(text) || Number(text) === 0) return undefined;

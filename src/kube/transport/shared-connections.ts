@@ -7,7 +7,7 @@ import type { Clock } from '../../util/clock.ts';
 import type { Endpoint, RequestHeaders } from './endpoint.ts';
 import { secureContextOf, type ClusterAccess } from './sockets.ts';
 
-/** A connection that does not answer a ping within this time is dead. */
+/** The ping interval. A connection that has not acknowledged the previous ping by then is dead. */
 const PING_EVERY_MS = 15_000;
 const CONNECT_DEADLINE_MS = 10_000;
 /** The error of servers that negotiate a protocol but do not support HTTP/2. */
@@ -15,9 +15,11 @@ const NO_COMMON_PROTOCOL = 'ERR_SSL_TLSV1_ALERT_NO_APPLICATION_PROTOCOL';
 
 interface Connection {
   readonly session: ClientHttp2Session;
-  /** The TLS settings of the connection. When they change, it gets no more streams, as its certificate may expire. */
+  /**
+   * The TLS settings of the connection. Once they change, it gets no new streams, because its certificate may expire.
+   */
   readonly tls: ClusterAccess['tls'];
-  /** Whether the server has said how many streams it accepts. */
+  /** Whether the server has sent its settings, which include the stream limit. */
   isReady: boolean;
   streams: number;
 }
@@ -68,7 +70,10 @@ export class SharedConnections {
     for (const { session } of this.#connections) session.destroy();
   }
 
-  /** Finds a connection with room for a stream and reserves it at once, as a thousand calls may come together. */
+  /**
+   * Finds a connection with a free stream slot and reserves the slot synchronously, because a thousand calls may arrive
+   * together.
+   */
   async #reserve(): Promise<Connection | undefined> {
     for (;;) {
       if (!this.#supported) return undefined;
@@ -114,7 +119,7 @@ export class SharedConnections {
       secureContext: secureContextOf(tls),
       ALPNProtocols: ['h2'],
     };
-    // It may connect through a proxy. It does not keep this connection.
+    // The agent is used only to open the connection, possibly through a proxy. It does not pool it.
     const agent = this.#access.agent?.(options) ?? new builtins.https.Agent(options);
     return new Promise((resolve) => {
       let giveUp = (): void => agent.destroy();
@@ -147,14 +152,14 @@ export class SharedConnections {
     });
   }
 
-  /** Ends the connection if it does not answer, or if nobody uses it. */
+  /** Pings the server periodically, and closes the connection if it is unresponsive or unused. */
   #keepAlive(connection: Connection): void {
     const { session } = connection;
     let isAnswered = true;
     const beat = (): void => {
       if (session.destroyed) return;
       if (!connection.isReady) {
-        // The server has not answered at all.
+        // The server never sent its settings.
         session.destroy();
       } else if (connection.streams === 0) {
         session.close();

@@ -14,16 +14,16 @@ export interface ClusterAccess {
   readonly source: string;
   /** The current settings: the same object until any of them changes. Read before each request. */
   readonly tls: AgentOptions;
-  /** Sent with every request: impersonation. */
+  /** Impersonation headers, sent with every request. */
   readonly headers?: Readonly<Record<string, string | string[]>>;
   /** Creates an agent that connects through a proxy; absent if there is no proxy. */
   agent?(options: AgentOptions): HttpAgent;
-  /** Headers for a proxy that forwards requests by their full address; absent otherwise. */
+  /** Headers for a forwarding proxy, which receives requests with absolute URLs; absent otherwise. */
   readonly forwarding?: Readonly<Record<string, string>>;
   /**
-   * The `Authorization` header, if any. Called before each request, so it has to cache.
+   * Returns the `Authorization` header, if any. Called before each request, so it has to cache.
    *
-   * @param refused - whether the server has refused the last one (401), so that it must be read again
+   * @param refused - whether the server has rejected the previous value (401), so that it must be reloaded
    */
   authorization(refused: boolean): string | undefined | Promise<string | undefined>;
   /** Called after each successful request, which shows that the credentials work. */
@@ -45,15 +45,15 @@ export const MOST_SOCKETS: Record<Lane, number> = {
 const IDLE_SOCKET_MS = 55_000;
 export const TCP_KEEP_ALIVE_MS = 15_000;
 
-/** Node's agents have this method, and its types lack it. */
+/** A method of Node's agents that is missing from its types. */
 interface Queue {
   addRequest(request: ClientRequest, options: object): void;
 }
 
-/** The keep-alive sockets to one API server. It creates new ones when the TLS settings change. */
+/** The keep-alive connection pools for one API server, one per lane. They are replaced when the TLS settings change. */
 export class Sockets {
   readonly #agents = new Map<Lane, HttpAgent>();
-  /** Agents of the previous settings, whose requests may still end. */
+  /** Agents with outdated TLS settings, which may still have requests in flight. */
   #former: readonly (readonly [Lane, HttpAgent])[] = [];
   readonly #access: ClusterAccess;
   readonly #clock: Clock;
@@ -71,7 +71,7 @@ export class Sockets {
     let agent = this.#agents.get(lane);
     if (!agent) {
       agent = this.#outliving(this.#create(lane));
-      // The agent serves one server. Node's pool key would concatenate all certificates for every request.
+      // The agent serves only one server. Node's default pool key would concatenate all certificates on every request.
       agent.getName = () => lane;
       this.#agents.set(lane, agent);
     }
@@ -90,7 +90,7 @@ export class Sockets {
   }
 
   #change(tls: AgentOptions): void {
-    // Requests in flight may finish. Watches have no deadline, so the second change closes them.
+    // Let requests in flight finish. Watches are long-lived, so they are closed on the second change instead.
     const busy = this.#former.filter(([lane, agent]) => lane !== 'watches' && isBusy(agent));
     for (const entry of this.#former) if (!busy.includes(entry)) entry[1].destroy();
     this.#former = [...busy, ...this.#agents];
@@ -99,7 +99,10 @@ export class Sockets {
     this.#tls = tls;
   }
 
-  /** Its sockets serve many calls, and would keep the async context of one. */
+  /**
+   * Makes the agent create sockets outside the caller's async context. A socket serves many calls, and would otherwise
+   * retain the context of the first.
+   */
   #outliving(agent: HttpAgent & Partial<Queue>): HttpAgent {
     const add = agent.addRequest?.bind(agent);
     if (add) {
@@ -140,8 +143,8 @@ function dropIdle({ freeSockets }: HttpAgent): void {
 const contexts = new WeakMap<AgentOptions, SecureContext>();
 
 /**
- * The context that all connections with these settings share, so that the certificates are parsed only once. Without a
- * certificate authority in the settings, those of Node and of the operating system are trusted.
+ * Returns the context that all connections with these settings share, so that the certificates are parsed only once. If
+ * the settings have no CA, the CAs of Node and of the operating system are trusted.
  */
 export function secureContextOf(tls: AgentOptions): SecureContext {
   const known = contexts.get(tls);
@@ -160,7 +163,7 @@ export function publicAuthorities(): string[] {
   return [...new Set([...builtins.tls.getCACertificates('default'), ...system])];
 }
 
-/** Node prints a warning if Linux has no store, as in many images. */
+/** Whether the system has a CA store. Node prints a warning if it is missing, as it is in many container images. */
 function hasSystemStore(): boolean {
   if (process.platform !== 'linux' || process.env.SSL_CERT_FILE) return true;
   return existsSync(process.env.SSL_CERT_DIR ?? '/etc/ssl/certs');

@@ -15,7 +15,7 @@ export interface KubeRequest {
   readonly query?: Readonly<Record<string, string>>;
   readonly body?: unknown;
   readonly contentType?: string;
-  /** Milliseconds in all, waits for `Retry-After` included; 10,000 by default. */
+  /** The total timeout in milliseconds, including waits for `Retry-After`; 10,000 by default. */
   readonly deadline?: number;
   readonly signal?: AbortSignal | undefined;
   readonly lane?: Lane;
@@ -25,8 +25,8 @@ export interface Requests {
   /** Sends one request. Never rejects, whatever the server or the network does. */
   request<T>(request: KubeRequest): Promise<Outcome<T>>;
   /**
-   * Opens a watch. Resolves when the server's headers are there; the body then streams until it
-   * ends or {@link WatchStream.close} is called.
+   * Opens a watch. Resolves when the response headers have arrived; the body then streams until it ends or
+   * {@link WatchStream.close} is called.
    */
   openWatch(
     path: string,
@@ -39,17 +39,17 @@ export interface Requests {
 
 const DEFAULT_DEADLINE_MS = 10_000;
 /**
- * A request that had to wait for its turn is sent only if this much of its time is left, or half of it. A timeout on the way
- * costs a connection, and leaves a write unknown. In a long queue, every request would end so.
+ * A request that was queued is sent only if this much of its timeout remains, or half of it. A timeout in flight closes
+ * a connection and leaves the outcome of a write unknown; with a long queue, that would happen to every request.
  */
 const LEAST_LEFT_MS = 1_000;
 
 /**
- * Sends requests to one API server over keep-alive connections, and returns the outcome of each. It never repeats a write
- * whose outcome is unknown. It repeats a GET that was lost because an idle connection had been closed.
+ * Sends requests to one API server over keep-alive connections, and returns the outcome of each. It never retries a
+ * write whose outcome is unknown. It retries a GET once if a reused connection turns out to be closed.
  */
 export class Transport implements Requests {
-  /** Called with each warning of the API server, also if it repeats. */
+  /** Called for each warning from the API server, including duplicates. */
   onWarning: (text: string) => void = () => undefined;
   readonly #clock: Clock;
   readonly #limit: number | undefined;
@@ -58,7 +58,7 @@ export class Transport implements Requests {
   readonly #endpoint: Endpoint;
   readonly #watches: WatchConnections;
 
-  /** @param limit - milliseconds that a request may take at most, whatever its own deadline */
+  /** @param limit - an upper bound on the timeout of every request, in milliseconds */
   constructor(access: ClusterAccess, clock: Clock, limit?: number) {
     this.#clock = clock;
     this.#limit = limit;
@@ -79,7 +79,7 @@ export class Transport implements Requests {
     let resent = false;
     for (;;) {
       const outcome = await this.#inTurn<T>(request, deadline, refusedCredentials);
-      // If the 401 comes from a gateway, the write may have been done.
+      // Do not retry a write after a 401 from a gateway: the write may have been applied.
       const isRefusal = outcome.kind === 'refused' || request.method === 'GET';
       if (isRefusal && outcome.status === 401 && !refusedCredentials) {
         refusedCredentials = true;
@@ -148,7 +148,7 @@ export class Transport implements Requests {
     if (request.signal?.aborted) return notSent('aborted');
     left -= this.#clock.now() - since;
     const rendered = this.#render(request, headers, left);
-    // What follows a line break would be another request.
+    // A line break in the path would inject another request.
     if (/[^\x21-\x7e]/.test(rendered.path)) return notSent('the path has an unescaped character');
     const { promise, resolve } = Promise.withResolvers<HttpResponse | Unknown>();
     const lane = request.lane ?? 'requests';
@@ -156,7 +156,7 @@ export class Transport implements Requests {
     try {
       cancel = sendRequest(this.#endpoint, this.#sockets.agent(lane), rendered, resolve);
     } catch (error) {
-      // Such as a certificate that OpenSSL cannot read.
+      // For example, OpenSSL cannot parse the certificate.
       return notSent(asError(error));
     }
     const cancelTimer = this.#clock.schedule(left, () => {
@@ -202,17 +202,19 @@ function notSent(why: string | Error): Unknown {
   return unanswered(typeof why === 'string' ? new Error(why) : why, false);
 }
 
-/** Whether the server had closed the idle connection just before it was used again. */
+/** Whether a reused connection was reset, which usually means that the server had just closed it as idle. */
 function isStaleSocket(outcome: Outcome<unknown>): boolean {
   if (outcome.kind !== 'unknown' || !isError(outcome.error)) return false;
   const error = outcome.error as Error & { code?: string; reused?: boolean };
   return error.reused === true && (error.code === 'ECONNRESET' || error.code === 'EPIPE');
 }
 
-/** One `Warning` header may have several of them: a code, an agent, and a quoted text. */
+/** Matches one warning: a code, an agent, and a quoted text. A `Warning` header may contain several. */
 const WARNING = /\d{3} \S+ "((?:[^"\\]|\\.)*)"/g;
 
-/** The texts of a `Warning` header, as Node has read it: it takes the bytes for Latin-1. */
+/**
+ * Returns the texts in a `Warning` header. Node decodes headers as Latin-1, so the texts are decoded again as UTF-8.
+ */
 function warningsIn(header: string): readonly string[] {
   return Array.from(header.matchAll(WARNING), ([, text = '']) =>
     Buffer.from(text.replace(/\\(.)/g, '$1'), 'latin1').toString(),

@@ -1,8 +1,8 @@
 import type { Clock } from '../../util/clock.ts';
 
 /**
- * Limits how many callers run at a time, in the order of their calls. A waiting request takes less memory here than as a
- * request of Node.
+ * A FIFO semaphore that limits concurrent requests. A request that waits here takes less memory than one in the queue
+ * of Node's agent.
  */
 export class Turns {
   #free: number;
@@ -15,10 +15,10 @@ export class Turns {
   }
 
   /**
-   * Waits for a turn. Call {@link end} after it.
+   * Acquires a permit. Call {@link release} afterwards.
    *
-   * @param patience - milliseconds
-   * @returns false if there was no turn in time, or before `signal` aborted
+   * @param timeoutMs - the maximum time to wait
+   * @returns false if the timeout passed or `signal` aborted first
    */
   take(patience: number, signal: AbortSignal | undefined): boolean | Promise<boolean> {
     if (this.#free > 0) {

@@ -12,8 +12,8 @@ import { SharedConnections } from './shared-connections.ts';
 import { watchStream, type WatchStream } from '../informer/watch-stream.ts';
 
 /**
- * The first watches have their own connections. While such a watch rests, its events stay in the kernel and do not wake
- * the process. Further watches share connections, which takes a fifth of the memory.
+ * The number of watches that get a dedicated connection. While such a watch is paused, its events stay in the kernel
+ * and do not wake the process. Further watches share HTTP/2 connections, which takes a fifth of the memory.
  */
 const MOST_OWN_CONNECTIONS = 16;
 
@@ -21,11 +21,11 @@ interface Begun {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
   readonly body: Readable;
-  /** The stream to pause while the watch rests. */
+  /** The stream to pause in order to pause the watch. */
   readonly source: { pause(): unknown; resume(): unknown };
 }
 
-/** Ends a request, before or during its answer. */
+/** Aborts a request, before or during its response. */
 type Cancel = (error?: Error) => void;
 
 /** Opens watches: the first ones over HTTP/1.1, further ones over shared HTTP/2 connections. */
@@ -37,7 +37,7 @@ export class WatchConnections {
   readonly #heed: (headers: IncomingHttpHeaders) => void;
   #own = 0;
 
-  /** @param heed - called with the headers of each answer */
+  /** @param onHeaders - called with the headers of each response */
   constructor(
     access: ClusterAccess,
     endpoint: Endpoint,
@@ -88,7 +88,7 @@ export class WatchConnections {
         return { kind: 'done', body: stream, status: 200, serverTime: undefined };
       }
       const outcome = await refusal(begun);
-      // Get new credentials for the next try, which reports any error.
+      // Refresh the credentials for the next attempt. If that fails, the next attempt reports the error.
       if (begun.status === 401) {
         await this.#endpoint.headers(true, until - this.#clock.now(), signal);
       }
@@ -127,7 +127,7 @@ export class WatchConnections {
     });
     return new Promise((resolve) => {
       call.on('error', resolve);
-      // Node reports an unexpected change of protocol (101) without an error.
+      // Node emits no error for an unexpected protocol upgrade (101), only `close`.
       call.on('close', () => resolve(new Error('the connection was closed')));
       call.on('response', (response) => {
         const { statusCode: status = 0, headers: answered, socket } = response;
@@ -158,6 +158,6 @@ async function refusal({ status, headers, body }: Begun): Promise<Outcome<WatchS
   const bytes = await readBody(body);
   if (isError(bytes)) return unanswered(bytes);
   const outcome = readAnswer<WatchStream>(status, headers, bytes);
-  // An answer with another status than 200 is no watch.
+  // Only a 200 response is a watch.
   return outcome.kind === 'done' ? { ...unanswered(new Error('no watch')), status } : outcome;
 }

@@ -4,19 +4,21 @@ import type { Parts } from '../../util/parts.ts';
 import { membersOf } from './service-names.ts';
 import type { Endpoint } from './network.ts';
 
-/** Where a lock server listens, as the group of the servers tells it: `host:port`, with IPv6 in brackets. */
+/**
+ * The address that a lock server publishes in the server group. Its text form is `host:port`, with IPv6 in brackets.
+ */
 interface Address {
   readonly host: string;
   readonly port: number;
 }
 
-/** Together with the port and the key of the server, it has to fit into the metadata of a member. */
+/** The host, the port and the server's key must fit into the metadata of a group member. */
 const MOST_HOST = 180;
 const NAME = /^[a-z0-9_]([a-z0-9_-]*[a-z0-9_])?(\.[a-z0-9_]([a-z0-9_-]*[a-z0-9_])?)*\.?$/i;
 
 /**
- * Reads a host, an IPv4 address or an IPv6 address, which may be in brackets, with or without a port. Undefined if it is
- * something else.
+ * Parses a hostname, an IPv4 address or an IPv6 address (optionally in brackets), with an optional port. Returns
+ * undefined for anything else.
  */
 export function parseAddress(
   text: string,
@@ -47,11 +49,11 @@ interface Member {
   readonly metadata: Metadata;
 }
 
-/** Where the servers of a service are, as they say in their group. */
+/** Reads the endpoints of a service's lock servers from their group metadata. */
 export class Endpoints {
   readonly #lease: string;
   readonly #observe: Parts['observe'];
-  /** Members that have been reported, by id. */
+  /** The ids of members whose invalid address has been reported. */
   readonly #passedOver = new Set<string>();
 
   constructor(service: string, { observe }: Parts) {
@@ -59,7 +61,7 @@ export class Endpoints {
     this.#observe = observe;
   }
 
-  /** Undefined if nobody can connect to this member, which is reported once. */
+  /** Returns the member's endpoint, or undefined if its address is invalid. An invalid address is reported once. */
   of({ id, session, metadata }: Member): Endpoint | undefined {
     const { address, key } = metadata;
     if (typeof address === 'string' && typeof key === 'string' && parseAddress(address)?.port) {

@@ -22,21 +22,25 @@ import { secretHash } from './secret.ts';
 import { beginTerm, createService, type TermContext } from './partition-term.ts';
 
 /**
- * Clients count for so many ttls of the server. When all servers crash, clients rely on their locks for 1.9 ttls at least.
- * Others are sure of the crash after 1.1. The rest is time for them to start, and for clients to notice and to connect.
+ * The clients' TTL as a multiple of the server's TTL. If all servers crash, clients keep their locks for at least 1.9
+ * server TTLs, and replacement servers detect the crash after 1.1. The difference is the time for those servers to
+ * start, and for clients to notice and reconnect.
  */
 const CLIENT_TTLS = 3;
 /**
- * Partitions are handed over this far apart, and served until then. Each handover takes four requests, which would wait for those
- * of all others at the API server.
+ * Partitions are handed over this far apart, and each is served until its turn. A handover takes four requests, which
+ * would otherwise queue behind those of all other partitions at the API server.
  */
 export const STAGGER_MS = 25;
-/** How many sessions of clients that have gone are watched at a time. The others count until their ttl ends. */
+/**
+ * Maximum number of disconnected clients whose sessions are watched. The holds of further clients last until their TTL
+ * expires.
+ */
 const MOST_WATCHED = 100;
 
 /**
- * Only a blank session is a proof: a client may rely on one that is missing or is not renewed for as long as servers have
- * promised, which is sooner over than this.
+ * A TTL so long that only a revoked session counts as dead. If its session is merely missing or not renewed, a client
+ * may rely on its locks for as long as the servers have promised, which is less than this.
  */
 const UNSEEN_SECONDS = 3_600;
 
@@ -53,15 +57,15 @@ export interface ServeContext extends TermContext {
   readonly network: Network;
   /** Without it, memory is not limited. */
   readonly memory?: MemoryBudget | undefined;
-  /** The ttl of this process's session: milliseconds. */
+  /** The TTL of this process's session, in milliseconds. */
   readonly ttl: number;
 }
 
 /**
- * Runs one server of a service until `signal` aborts. Then it hands its partitions over.
+ * Runs one server of a service until `signal` aborts, and then hands its partitions over.
  *
  * @param onReady - called when clients can connect
- * @throws LeaseholdError if the API server refuses it for good; the error of the network if it cannot listen
+ * @throws LeaseholdError if the API server rejects a request permanently; the network error if the server cannot listen
  */
 export async function serve(
   context: ServeContext,
@@ -71,7 +75,7 @@ export async function serve(
 ): Promise<void> {
   const { api, parts, sessions, shards, network, memory = new MemoryBudget() } = context;
   const { clock } = parts;
-  // After a deletion of its Pod by force it has two seconds to hand over.
+  // Watch our own session: after a forced deletion of its Pod, the server has only two seconds to hand over.
   sessions.watch();
   const names = serviceNames(name);
   const ttl = context.ttl * CLIENT_TTLS;
@@ -106,7 +110,8 @@ export async function serve(
       const served = { number, epoch, isValid, list: term };
       const { partition, recovered } = host.begin(served, awaited, recoverFor, () => full.abort());
       await firstAbort(leave, full.signal);
-      // A handover now would begin the recovery anew, so only the end of this server is a reason.
+      // A handover now would restart the recovery, so wait until recovery is complete, unless this server is shutting
+      // down.
       if (owned.valid) await firstAbort(recovered, signal);
       if (owned.valid) await pause(clock, number * STAGGER_MS);
       const named = host.end(partition);
@@ -133,7 +138,9 @@ export async function serve(
   }
 }
 
-/** Watches sessions of clients that have gone: if one is blank, nobody relies on its holds. */
+/**
+ * Watches the sessions of disconnected clients. Once a session is revoked, its client no longer relies on its holds.
+ */
 function watcher({ api, deaths }: ServeContext, name: string) {
   let watched = 0;
   return (session: string, uid: string | undefined, onDead: () => void): (() => void) => {

@@ -12,23 +12,23 @@ import type { Channel, ChannelListener, Endpoint, Listening, Network } from './n
 const CONNECT_MS = 3_000;
 const KEEP_ALIVE_MS = 5_000;
 const SEE_MESHES = 'see docs/lock-server.md#networks-and-service-meshes';
-/** The largest record of TLS. */
+/** The maximum size of a TLS record. */
 const ARRIVING_BYTES = 16_384;
 
 export interface ListenOptions {
-  /** Any free one if 0. */
+  /** 0 selects any free port. */
   readonly port: number;
-  /** Where clients find it: by default at an address of this machine, and at the port where it listens. */
+  /** The address to publish to clients. The default is an address of this machine and the listening port. */
   readonly advertise?: ReturnType<typeof parseAddress>;
-  /** The only address at which it listens; all of this machine by default. */
+  /** The address to bind to; all interfaces by default. */
   readonly host?: string | undefined;
   /** The limit of open sockets, including those in their TLS handshake; none by default. */
   readonly maxSockets?: number;
 }
 
 /**
- * Connects clients and servers by TLS. A server makes its certificate when it starts, and publishes the SHA-256 of it. Clients
- * accept that certificate and no other, so there is nothing to install or to renew.
+ * Connects clients and servers over TLS. A server generates its certificate at startup and publishes its SHA-256 hash.
+ * Clients pin that certificate, so there is nothing to install or to renew.
  */
 export function tlsNetwork(options: ListenOptions = { port: 0 }): Network {
   return {
@@ -38,12 +38,12 @@ export function tlsNetwork(options: ListenOptions = { port: 0 }): Network {
 }
 
 /**
- * What arrives is read from here at once, so all connections that were dialled share it. That spares each piece a buffer and
- * the way through a stream.
+ * The read buffer of all outgoing connections. It can be shared because data is consumed synchronously. This avoids an
+ * allocation and the stream overhead for each chunk.
  */
 const arriving = Buffer.allocUnsafeSlow(ARRIVING_BYTES);
 
-/** @param through - a connection to the server, if there is one already */
+/** @param through - an existing connection to the server, such as a port-forward */
 export function dial(
   { address, key }: Endpoint,
   listener: ChannelListener,
@@ -56,8 +56,8 @@ export function dial(
     port,
     socket: through,
     minVersion: 'TLSv1.3',
-    // No authority is asked: the certificate itself is compared below, before anything is sent. Those of Node, which it would
-    // load by default, take two megabytes.
+    // No CA is needed: the certificate is compared with the pinned hash below, before anything is sent. The empty `ca`
+    // keeps Node from loading its default CAs, which take two megabytes.
     rejectUnauthorized: false,
     ca: [],
     onread: {
@@ -69,7 +69,7 @@ export function dial(
     },
   };
   const socket = builtins.tls.connect(options);
-  // Where `onread` is unknown, as it may be outside of Node.
+  // Fallback for runtimes that do not support `onread`.
   socket.on('data', (bytes: Buffer) => listener.received(decoder.write(bytes)));
   const noAnswer = `no answer, as if a NetworkPolicy forbids it: ${SEE_MESHES}`;
   const timer = setTimeout(() => socket.destroy(new Error(noAnswer)), CONNECT_MS);
@@ -95,8 +95,9 @@ export function dial(
 }
 
 /**
- * Several messages at once show that many callers are at work. Answers of other servers will make them send more, and one write
- * is cheaper than two. Not for servers: nothing may come between their check of ownership and their write.
+ * Batches writes under load. Several messages in one write indicate many concurrent callers; responses from other
+ * servers will make them send more, and one write is cheaper than two. Only clients may do this: a server must write
+ * immediately after it has checked that it owns the partition.
  */
 function writeGathered(socket: TLSSocket, text: string): void {
   if (socket.writableCorked === 0 && text.indexOf('\n') < text.length - 1) {
@@ -114,17 +115,18 @@ async function listen(
   const server = builtins.tls.createServer(
     { cert: certificate, key, minVersion: 'TLSv1.3', handshakeTimeout: CONNECT_MS, noDelay: true },
     (socket) => {
-      // Nothing happens before this function returns.
+      // The callback can refer to `listener`, because no event fires before this function returns.
       const listener: ChannelListener = accept(channelOf(socket, (why) => listener.closed(why)));
       socket.setEncoding('utf8');
       socket.on('data', (text) => listener.received(String(text)));
     },
   );
   limitSockets(server, maxSockets);
-  // A client that breaks the handshake is no error of the server.
+  // A failed handshake is the client's problem, not an error of the server.
   server.on('tlsClientError', (_, socket) => socket.destroy());
   await new Promise<void>((resolve, reject) => {
-    // Later it may fail to accept a connection, while too many are open: the others go on.
+    // This listener stays: it also absorbs later accept errors (too many open files), which must not affect other
+    // connections.
     server.on('error', reject);
     server.listen({ port, host }, resolve);
   });
@@ -145,7 +147,10 @@ async function listen(
  */
 function limitSockets(server: Server, max: number): void {
   let open = 0;
-  /** By the addresses of both ends, which is all that a TCP socket and its TLS socket share in public. */
+  /**
+   * Sockets in their TLS handshake, keyed by their addresses: the only public link between a TCP socket and its TLS
+   * socket.
+   */
   const handshakes = new Map<string, Socket>();
   const idOf = ({ localAddress, remoteAddress, remotePort }: Socket): string =>
     [localAddress, remoteAddress, remotePort].join(' ');
@@ -180,7 +185,7 @@ function channelOf(socket: TLSSocket, closed: (why: string) => void): Channel {
     resume: () => void socket.resume(),
     end: () => {
       socket.end();
-      // The other side may never end its own half.
+      // The peer may never close its half of the connection.
       const timer = setTimeout(() => socket.destroy(), CONNECT_MS);
       socket.once('close', () => clearTimeout(timer));
     },
