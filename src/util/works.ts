@@ -1,15 +1,15 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 
-/** Code that runs under something that a client holds. */
+/** A running application callback ("work") that is protected by a lock, a leadership or a similar hold. */
 interface Work {
-  /** For people, such as `lock invoices`. */
+  /** A description for messages, such as `lock invoices`. */
   readonly what: string;
   readonly of: Works;
-  /** The calls of `close` that it waits for. */
+  /** The `close` calls that this work is waiting for. */
   readonly closes: Set<Close>;
-  /** How much of what it runs under is not lost. */
+  /** The number of this work's holds that have not been lost. */
   holds: number;
-  /** Nobody waits for it any more. */
+  /** Whether `close` no longer waits for this work. */
   isOver: boolean;
 }
 
@@ -18,18 +18,20 @@ interface Close {
   readonly end: () => void;
 }
 
-/** The work that the current code is part of, the innermost last. */
+/** The work that the current async context belongs to, innermost last. */
 const around = new AsyncLocalStorage<readonly Work[]>();
-/** Those of all clients, as work of one may close another. */
+/**
+ * The pending `close` calls made inside work. Shared by all clients, because the work of one client may close another.
+ */
 const closing = new Set<Close>();
 
 /**
- * The work that a client waits for when it is closed. Work may close its own client, and would then wait for its own end;
- * or the work of two clients closes the other one. Such calls of `close` resolve earlier, see {@link endCircles}.
+ * Tracks the work that a client waits for when it is closed. That can deadlock: work may close its own client, or the
+ * work of two clients may each close the other. Such `close` calls resolve early; see {@link breakDeadlocks}.
  */
 export class Works {
   readonly #running = new Set<Work>();
-  /** Counts work that has lost its locks, too. */
+  /** The number of running tasks, including those that have lost their locks. */
   #unfinished = 0;
   readonly #onFinished: (() => void)[] = [];
 
@@ -37,10 +39,10 @@ export class Works {
     return [...new Set([...this.#running].map(({ what }) => what))];
   }
 
-  /** Runs work that closing the client has to wait for. */
+  /** Runs a task that `close` has to wait for. */
   async run<T>(what: string, task: () => Promise<T>): Promise<T> {
     const work: Work = { what, of: this, closes: new Set(), holds: 0, isOver: false };
-    // Work that is over may have begun this one, which may begin the next: that chain would never be freed.
+    // Drop finished outer work. Otherwise a chain of tasks that each start the next would never be garbage collected.
     const outer = (around.getStore() ?? []).filter(({ isOver }) => !isOver);
     this.#running.add(work);
     this.#unfinished += 1;
@@ -59,13 +61,16 @@ export class Works {
     return new Promise((resolve) => this.#onFinished.push(resolve));
   }
 
-  /** Nobody has to wait for this work any more. */
+  /** Stops waiting for this work, because it has ended or lost all its holds. */
   leave(work: Work): void {
     work.isOver = true;
     if (this.#running.delete(work)) endCircles();
   }
 
-  /** Resolves like `over`. Inside of work that `close` would wait for, it resolves when all other work has ended. */
+  /**
+   * Resolves when `closed` does. If called inside work that `close` would wait for, it resolves once all other work has
+   * ended.
+   */
   untilOver(over: Promise<void>): Promise<void> {
     const works = around.getStore() ?? [];
     if (works.length === 0) return over;
@@ -83,13 +88,16 @@ export class Works {
     });
   }
 
-  /** For each running work, the calls that close one of `clients`. */
+  /** Returns, for each running work, its pending calls that close one of `clients`. */
   closesOf(clients: ReadonlySet<Works>): readonly (readonly Close[])[] {
     return [...this.#running].map(({ closes }) => [...closes].filter(({ of }) => clients.has(of)));
   }
 }
 
-/** Finds clients whose work all waits until one of them is closed, which would take for ever, and ends these calls. */
+/**
+ * Finds sets of clients in which all work is waiting for one of these clients to close, and resolves those `close`
+ * calls.
+ */
 function endCircles(): void {
   const stuck = new Set([...closing].map(({ of }) => of));
   const isStuck = (client: Works): boolean => {
@@ -100,17 +108,20 @@ function endCircles(): void {
   for (const { end } of [...stuck].flatMap((client) => client.closesOf(stuck).flat())) end();
 }
 
-/** Whether the current code is part of work that goes on. */
+/** Whether the current async context belongs to running work. */
 export function isInsideWork(): boolean {
   return (around.getStore() ?? []).some(({ isOver }) => !isOver);
 }
 
-/** Runs it as part of no work: if it closes a client, it waits until all is done. */
+/** Runs `task` outside of any work, so that a `close` call in it waits for everything. */
 export function outsideOfWork<T>(task: () => T): T {
   return around.run([], task);
 }
 
-/** The current work runs under one thing more. Call the result once when that is lost: nobody waits for lost work. */
+/**
+ * Adds a hold to the current work. Call the returned function once if the hold is lost: `close` does not wait for work
+ * that has lost all its holds.
+ */
 export function leavingWork(): () => void {
   const work = around.getStore()?.at(-1);
   if (!work) return () => undefined;

@@ -2,8 +2,8 @@ import fc from 'fast-check';
 import { afterEach, beforeEach, expect } from 'vitest';
 
 /**
- * How many cases a property is tried with, and which: the same each time, unless `FUZZ` says how many
- * times as many; then others each time, or those of `FUZZ_SEED`.
+ * Returns the number of runs and the seed. The seed is fixed by default. `FUZZ` multiplies the number of runs and makes
+ * the seed random, unless `FUZZ_SEED` sets it.
  */
 function cases(count: number): { numRuns: number; seed?: number } {
   const { FUZZ, FUZZ_SEED } = process.env;
@@ -16,7 +16,7 @@ function cases(count: number): { numRuns: number; seed?: number } {
 
 type Arbitraries<Given> = { readonly [Index in keyof Given]: fc.Arbitrary<Given[Index]> };
 
-/** Tries a property with so many cases. */
+/** Checks a property with `count` generated cases. */
 export async function forAll<Given extends [unknown, ...unknown[]]>(
   count: number,
   given: Arbitraries<Given>,
@@ -26,7 +26,7 @@ export async function forAll<Given extends [unknown, ...unknown[]]>(
   await fc.assert(property, cases(count));
 }
 
-/** A failure that nobody handles would end the process of an application: no test may cause one. */
+/** Fails a test that causes an unhandled rejection or an uncaught exception, which would crash an application. */
 export function expectNoCrash(): void {
   const crashes: unknown[] = [];
   const note = (error: unknown): void => void crashes.push(error);

@@ -3,18 +3,18 @@ import os from 'node:os';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { systemClock } from '../../../src/kube/system-clock.ts';
 
-it('a moment that has just passed is waited for without a warning of Node', async () => {
+it('scheduling a negative delay does not trigger a Node warning', async () => {
   const warnings: Error[] = [];
   const note = (warning: Error): void => void warnings.push(warning);
   process.on('warning', note);
   await new Promise<void>((resolve) => systemClock().schedule(-0.0004, resolve));
-  // A warning is told in a later turn.
+  // Node emits warnings on a later tick.
   await new Promise((resolve) => setImmediate(resolve));
   process.off('warning', note);
   expect(warnings).toEqual([]);
 });
 
-it('the time for which the machine was suspended counts, and a step of the wall clock does not', () => {
+it('the clock includes time spent suspended, and ignores a jump of the wall clock', () => {
   const { uptime } = os;
   const machine = { monotonic: 1_000, wall: 1e12, upFor: 50_000 };
   vi.spyOn(performance, 'now').mockImplementation(() => machine.monotonic);
@@ -30,7 +30,7 @@ it('the time for which the machine was suspended counts, and a step of the wall 
   const begin = clock.now();
   machine.wall += 3_600_000;
   expect(clock.now()).toBe(begin);
-  // Linux stops the monotonic clock meanwhile.
+  // Linux stops the monotonic clock during a suspend.
   machine.wall += 60_000;
   machine.upFor += 60_000;
   expect(clock.now()).toBe(begin + 60_000);

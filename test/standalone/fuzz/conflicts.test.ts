@@ -4,7 +4,7 @@ import { World } from '../virtual/world/world.ts';
 
 const TIMES = { leaseDuration: '15s', renewDeadline: '10s', retryPeriod: '2s' } as const;
 const PHASE_MS = 3_000;
-/** At 50 a second; without a pause there are several times as many. */
+/** 50 requests per second; without backoff there would be several times as many. */
 const MOST_REQUESTS = 150;
 
 type Want = (one: VirtualProcess, other: VirtualProcess) => Promise<() => Promise<unknown>>;
@@ -17,19 +17,19 @@ const wants: [string, Want][] = [
       return () => term.resign();
     },
   ],
-  ['stands', (one) => Promise.resolve(() => one.election('election', TIMES).run(() => undefined))],
+  ['campaigns', (one) => Promise.resolve(() => one.election('election', TIMES).run(() => undefined))],
   [
-    'releases',
+    'releases a lock',
     async (one) => {
       const held = await one.lock('lock').acquire();
       return () => held.release();
     },
   ],
   [
-    'joins',
+    'joins a queue',
     async (one, other) => {
       await other.lock('lock').acquire();
-      // It has a session.
+      // Create the session first.
       await one.lock('early').run(() => undefined);
       return () => one.lock('lock').run(() => undefined);
     },
@@ -37,12 +37,12 @@ const wants: [string, Want][] = [
 ];
 
 it.each(wants)(
-  'a conflict that cannot be looked into is not met again without a pause by who %s',
+  'backs off when writes conflict and reads fail, while a process %s',
   async (_, prepare) => {
     const { world, time, a, b } = new World();
     const go = await time.settled(prepare(a, b));
     let sent = 0;
-    // Each write meets a conflict, and nobody can find out with whom. Sessions are left alone.
+    // Every write conflicts and every read fails. Requests for sessions are not affected.
     const heal = world.inject(({ process, verb, name }) => {
       if (process !== 'a' || verb === 'watch') return undefined;
       sent += 1;

@@ -14,7 +14,7 @@ const LOCKS = 4;
 const ATTEMPTS = 8;
 const SESSIONS = 3;
 
-/** Attempt ids belong to a session; which lock one is in, and how often, is up to who wrote the records. */
+/** An attempt id determines its session. The generated records may list it in any lock, any number of times. */
 const idOf = (attempt: number): string => `0${String(attempt % SESSIONS)}-${String(attempt + 1)}`;
 
 const entry: fc.Arbitrary<Entry> = fc
@@ -72,7 +72,7 @@ function expectCircle(cycle: Cycle): void {
   expect(new Set(cycle.map((member) => member.wait)).size).toBe(cycle.length);
   for (const [index, { wait: one, holds, waitsFor }] of cycle.entries()) {
     expect(`${one.namespace}/${one.lock}`).toBe(`${waitsFor.namespace}/${waitsFor.lease}`);
-    // What it waits for is held by the next one, which keeps it meanwhile.
+    // The awaited lock is held by the next member of the cycle, which keeps it while it waits.
     expect(cycle[(index + 1) % cycle.length]?.holds).toBe(waitsFor);
     expect(holds.holders.some(({ id }) => one.keeps.includes(id))).toBe(true);
     const everybody = [...waitsFor.holders, ...waitsFor.queue];
@@ -80,7 +80,7 @@ function expectCircle(cycle: Cycle): void {
   }
 }
 
-it('a deadlock is a circle, whatever the records say, and no two of them have a wait in common', async () => {
+it('for arbitrary records, every reported deadlock is a cycle, and no two cycles share a wait', async () => {
   let found = 0;
   await forAll(3_000, [locks, fc.array(wait, { maxLength: 8 })], (all, waits) => {
     const graph = new WaitGraph(all, waits);

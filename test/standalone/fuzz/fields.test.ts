@@ -18,10 +18,10 @@ const text = fc.string({ unit: fc.nat({ max: 0xffff }).map((unit) => String.from
 const mangled = (whole: string, how: Parameters<typeof mangle>[1]): string =>
   mangle(Buffer.from(whole), how).toString();
 
-describe('what a candidate says of itself', () => {
+describe('the candidate fields of an entry', () => {
   const priority = fc.integer({ min: -1_000_000, max: 1_000_000 });
 
-  it('is read as it was written', () =>
+  it('survive a round trip', () =>
     forAll(1_000, [text, priority], (identity, wanted) => {
       fc.pre(identity !== '');
       const entry = entryWith(candidateFields({ identity, priority: wanted }));
@@ -31,7 +31,7 @@ describe('what a candidate says of itself', () => {
       });
     }));
 
-  it('is left out, or a whole number, whoever edited it', () =>
+  it('are ignored or have an integer priority after arbitrary corruption', () =>
     forAll(2_000, [text, priority, mangling], (identity, wanted, how) => {
       const entry = entryWith(mangled(candidateFields({ identity, priority: wanted }), how));
       const candidate = entry && candidateOf(entry);
@@ -41,7 +41,7 @@ describe('what a candidate says of itself', () => {
     }));
 });
 
-describe('what an entry says of its owner', () => {
+describe('the metadata of an entry', () => {
   const value = fc.oneof(text, fc.double({ noNaN: true, noDefaultInfinity: true }), fc.boolean());
   const metadata = fc.dictionary(text, value, { maxKeys: 4 });
   const fits = (all: Parameters<typeof formatMetadata>[0]): string | undefined => {
@@ -52,7 +52,7 @@ describe('what an entry says of its owner', () => {
     }
   };
 
-  it('is read as it was written', () =>
+  it('survives a round trip', () =>
     forAll(1_000, [metadata], (all) => {
       const data = fits(all);
       fc.pre(data !== undefined);
@@ -60,7 +60,7 @@ describe('what an entry says of its owner', () => {
       expect(entry && metadataOf(entry)).toEqual(JSON.parse(JSON.stringify(all)));
     }));
 
-  it('consists of plain values by name, whoever edited it', () =>
+  it('is ignored or valid after arbitrary corruption', () =>
     forAll(2_000, [metadata, mangling], (all, how) => {
       const entry = entryWith(`data=${mangled(fits(all) ?? '{"a":1}', how)}`);
       const read = entry && metadataOf(entry);
@@ -68,7 +68,7 @@ describe('what an entry says of its owner', () => {
     }));
 });
 
-it('the number of permits is read as it was written, and as one that there can be', async () => {
+it('a permit count survives a round trip, and is ignored or in range after corruption', async () => {
   const number = fc.integer({ min: -1, max: 1_000_001 });
   await forAll(2_000, [number, number, mangling], (limit, stated, how) => {
     const written = formatResizing({ limit, stated });
@@ -79,7 +79,7 @@ it('the number of permits is read as it was written, and as one that there can b
   });
 });
 
-describe('what a session tells of its waits', () => {
+describe('the waits annotation of a session', () => {
   const name = fc.stringMatching(/^[a-z0-9][a-z0-9.-]{0,20}$/);
   const attempt = fc.stringMatching(/^[0-9a-f]{8}-[1-9][0-9]{0,3}$/);
   const wait = fc.record<Wait>({
@@ -93,7 +93,7 @@ describe('what a session tells of its waits', () => {
   const read = (annotation: string): readonly Wait[] =>
     waitsOf({ metadata: { name: 's', annotations: { [WAITS_ANNOTATION]: annotation } } });
 
-  it('is read as it was written, and can be written again as it was read, whoever edited it', () =>
+  it('survives a round trip, and parses to a stable value after corruption', () =>
     forAll(2_000, [fc.array(wait, { maxLength: 20 }), mangling], (all, how) => {
       expect(read(formatWaits(all))).toEqual(all);
       const left = read(mangled(formatWaits(all), how));

@@ -12,11 +12,14 @@ import { forAll, expectNoCrash } from './budget.ts';
 import { GarbledRequests, fates, type Fate } from './garbled-requests.ts';
 
 const PHASE_MS = 30_000;
-/** A watch that was told a version of the future is silent, and found out after this. */
+/**
+ * A watch that resumes from a corrupted, future resourceVersion delivers nothing. The operator detects that within this
+ * time.
+ */
 const SILENCE_MS = 100_000;
 const MOST_REQUESTS_A_SECOND = 60;
 
-/** A cluster, and somebody in it whose answers are garbled. */
+/** Creates a cluster, and a user whose responses are corrupted. */
 function garbledWorld(user: string, choices: Fate[]) {
   const world = new OperatorWorld();
   const host = new Host(world.time);
@@ -25,10 +28,10 @@ function garbledWorld(user: string, choices: Fate[]) {
   return { world, host, requests: new GarbledRequests(direct, choices) };
 }
 
-describe('who acts for others, and reads what is garbled,', () => {
+describe('with corrupted API responses,', () => {
   expectNoCrash();
 
-  it('as the operator: goes on, and does its work once that is over', () =>
+  it('the operator keeps running, and frees locks again once the corruption stops', () =>
     forAll(15, [fates], async (choices) => {
       const { world, host, requests } = garbledWorld('operator', choices);
       const { time } = world;
@@ -62,14 +65,14 @@ describe('who acts for others, and reads what is garbled,', () => {
       await world.die(second);
       const crashedAt = time.now;
       await time.settled(next3);
-      // The ttl is 15 s.
+      // Much faster than the TTL of 15 s.
       expect(time.now - crashedAt).toBeLessThan(5_000);
       stopping.abort();
       requests.close();
       await time.settled(Promise.all([watching, leading]));
     }));
 
-  it('as the supervisor: says what it could not do, in time', () =>
+  it('the supervisor finishes its cleanup, or fails with a LeaseholdError', () =>
     forAll(40, [fates], async (choices) => {
       const { world, host, requests } = garbledWorld('supervisor', choices);
       const { time } = world;

@@ -7,10 +7,10 @@ import type { KubeRequest, Requests } from '../../../src/kube/transport/transpor
 import type { WatchStream } from '../../../src/kube/informer/watch-stream.ts';
 import { mangle, mangling, parsed, type Mangling } from './mangling.ts';
 
-/** What becomes of an answer, or a line of a watch; undefined leaves it as it is. */
+/** How to corrupt a response or a watch event; undefined leaves it unchanged. */
 export type Fate = { readonly mangling: Mangling; readonly status: number } | undefined;
 
-/** Those of one answer after another, again and again. */
+/** A sequence of corruptions, applied cyclically to successive responses. */
 export const fates: fc.Arbitrary<Fate[]> = fc.array(
   fc.option(
     fc.record({ mangling, status: fc.constantFrom(0, 0, 0, 200, 201, 204, 301, 304, 500, 502) }),
@@ -20,15 +20,15 @@ export const fates: fc.Arbitrary<Fate[]> = fc.array(
 );
 
 /**
- * Requests that are done, and whose answers are garbled. What still passes for a Lease as it should be
- * arrives as it was: nobody could tell.
+ * Executes requests and corrupts their responses. If the corrupted response is still a valid Lease, the original is
+ * delivered instead, because no client could detect such a corruption.
  */
 export class GarbledRequests implements Requests {
   readonly #requests: Requests;
   readonly #fates: readonly Fate[];
   #answers = 0;
   isGarbling = true;
-  /** So many were sent, watches included. */
+  /** The number of requests sent, including watches. */
   sent = 0;
 
   constructor(requests: Requests, fates: readonly Fate[]) {
@@ -44,7 +44,7 @@ export class GarbledRequests implements Requests {
     const { status, bytes } = written(outcome);
     const garbled = mangle(bytes, choice.mangling);
     if (outcome.kind === 'done' && choice.status === 0 && isCredible(garbled)) return outcome;
-    // A refusal of what was done would be believed, as it has to be: so none is made up.
+    // Never turn a success into a rejection: a client has to trust rejections.
     const kept = outcome.kind === 'refused' || choice.status === 0;
     return readAnswer<T>(kept ? status : choice.status, {}, garbled);
   }
@@ -74,7 +74,7 @@ export class GarbledRequests implements Requests {
           for (const line of splitter.push(bytes)) {
             const choice = this.#choose();
             const sent = choice ? this.#line(line, choice.mangling) : line;
-            // In two pieces, cut wherever that happens to be.
+            // Deliver the line in two chunks, split at an arbitrary position.
             const cut = sent.length % 97;
             if (cut > 0) onBytes(sent.subarray(0, cut));
             onBytes(Buffer.concat([sent.subarray(cut), Buffer.from('\n')]));
@@ -111,7 +111,7 @@ function isCredible(bytes: Buffer): boolean {
   return isLease(parsed(bytes));
 }
 
-/** An event that tells of a Lease, or of none, in the way of an API server. */
+/** Whether the bytes still look like a valid watch event of an API server. */
 function isCredibleEvent(bytes: Buffer): boolean {
   const event = parsed(bytes) as { type?: unknown; object?: unknown } | null | undefined;
   if (event?.type === 'BOOKMARK') return bytes.includes('k8s.io/initial-events-end');

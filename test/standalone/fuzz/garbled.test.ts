@@ -14,7 +14,9 @@ import { GarbledRequests, fates, type Fate } from './garbled-requests.ts';
 const PHASE_MS = 12_000;
 const TTL_SECONDS = 4;
 const TIMES = { leaseDuration: '4s', renewDeadline: '3s', retryPeriod: '500ms' } as const;
-/** On average, by a process that does two things at a time; an endless loop sends thousands. */
+/**
+ * The limit on the average request rate of a process with one lock and one election. A busy loop would send thousands.
+ */
 const MOST_REQUESTS_A_SECOND = 120;
 
 /** One process in virtual time. */
@@ -23,7 +25,7 @@ class Fuzzed {
   readonly requests: GarbledRequests;
   readonly leasehold: Leasehold;
   readonly codes = new Set<LeaseholdErrorCode>();
-  /** How often it held, and led. */
+  /** How often the process held the lock, and how often it was leader. */
   held = 0;
   led = 0;
   isValid: () => boolean = () => false;
@@ -91,10 +93,10 @@ class Fuzzed {
   }
 }
 
-describe('answers that are garbled on the way', () => {
+describe('corrupted API responses', () => {
   expectNoCrash();
 
-  it('cost no exclusion, no loop and no crash, and nothing once they are over', () =>
+  it('cause no double holder, busy loop or crash, and the client recovers afterwards', () =>
     forAll(25, [fates], async (choices) => {
       const { time, handler } = new Served();
       const sound = new Fuzzed({ time, handler }, 'sound', []);

@@ -1,10 +1,10 @@
 import { createServer, type Socket } from 'node:net';
 import { listen } from '../unit/local-server.ts';
 
-/** How the request of a path is answered: by any bytes. */
+/** Responds to a request by writing arbitrary bytes to the socket. */
 type Respond = (socket: Socket, path: string) => void;
 
-/** Listens for HTTP/1.1 until the test is over, and answers with whatever bytes it is told to. */
+/** Starts a server that reads HTTP/1.1 requests and responds with arbitrary bytes. It stops when the test ends. */
 export async function hostileServer(respond: Respond = () => undefined) {
   const answers = createServer((socket) => {
     let arrived = '';
@@ -27,7 +27,7 @@ export async function hostileServer(respond: Respond = () => undefined) {
   return server;
 }
 
-/** A whole answer, in order. */
+/** Returns a complete, well-formed HTTP response. */
 export function answer(status: number, body: string | Buffer, headers: string[] = []): Buffer {
   const bytes = Buffer.from(body);
   const head = [
@@ -39,10 +39,10 @@ export function answer(status: number, body: string | Buffer, headers: string[] 
   return Buffer.concat([Buffer.from(`${head.join('\r\n')}\r\n\r\n`), bytes]);
 }
 
-/** The beginning of an answer whose body comes in chunks. */
+/** The head of a chunked response. */
 export const CHUNKED = 'HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n';
 
-/** The answer that changes the protocol. */
+/** A response that upgrades the protocol. */
 export const UPGRADE =
   'HTTP/1.1 101 Switching Protocols\r\nUpgrade: x\r\nConnection: Upgrade\r\n\r\n';
 
@@ -51,7 +51,10 @@ export function chunk(bytes: string | Buffer): Buffer {
   return Buffer.concat([Buffer.from(`${body.length.toString(16)}\r\n`), body, Buffer.from('\r\n')]);
 }
 
-/** Sends a piece again and again, up to so many bytes, while somebody reads. Returns how many bytes were sent so far. */
+/**
+ * Writes `piece` repeatedly, up to `maxBytes`, while the peer keeps reading. Returns a getter for the bytes written so
+ * far.
+ */
 export function flood(socket: Socket, piece: Buffer, most: number): () => number {
   let sent = 0;
   const pump = (): void => {

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 
-/** What becomes of a text on its way. `at` is a place in it: 0 is its beginning, 1 its end. */
+/** A corruption of a text. `at` is a relative position: 0 is the start, 1 the end. */
 export type Mangling =
   | { readonly how: 'replace'; readonly at: number; readonly by: unknown }
   | { readonly how: 'remove' | 'rename' | 'wrap' | 'truncate' | 'repeat'; readonly at: number }
@@ -9,7 +9,7 @@ export type Mangling =
 
 const at = fc.double({ min: 0, max: 1, noNaN: true });
 
-/** What no field of a Lease may be, and what some may be that others may not. */
+/** Values that are invalid for all fields of a Lease, or for some of them. */
 const odd = fc.constantFrom<unknown>(
   null,
   true,
@@ -86,7 +86,7 @@ interface Spot {
   readonly key: string;
 }
 
-/** Changes one value, wherever it is. */
+/** Changes one value at any depth of a JSON document. */
 function mangleJson(
   bytes: Buffer,
   at: number,
@@ -116,7 +116,7 @@ function* spotsIn(parent: Record<string, unknown>): Generator<Spot> {
   }
 }
 
-/** Undefined of what is no JSON. */
+/** Parses JSON. Returns undefined if it is invalid. */
 export function parsed(bytes: Buffer): unknown {
   try {
     return JSON.parse(bytes.toString('utf8'));

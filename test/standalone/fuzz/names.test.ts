@@ -6,7 +6,7 @@ import { forAll } from './budget.ts';
 const SUBDOMAIN = /^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$/;
 const LABEL_VALUE = /^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$/;
 
-/** Few different characters, so that many names are nearly the same; halves of surrogate pairs, too. */
+/** A small alphabet, so that many names are nearly equal. It includes lone surrogates. */
 const near = fc.constantFrom('a', 'A', '7', '-', '.', '/', ' ', 'é', 'e\u0301', '\ud83d', '\ude00');
 const any = fc.nat({ max: 0xffff }).map((unit) => String.fromCharCode(unit));
 const name = fc.oneof(
@@ -15,8 +15,8 @@ const name = fc.oneof(
   fc.string({ unit: any, minLength: 1, maxLength: 4 }),
 );
 
-describe('names', () => {
-  it('are DNS subdomains, and those of different strings differ', () =>
+describe('generated names', () => {
+  it('Lease names are DNS subdomains, and are distinct for distinct lock names', () =>
     forAll(200, [fc.uniqueArray(name, { minLength: 2, maxLength: 50 })], (originals) => {
       const leases = originals.map((original) => leaseName(original).lease);
       expect(new Set(leases).size).toBe(originals.length);
@@ -24,12 +24,12 @@ describe('names', () => {
       for (const lease of leases) {
         expect(lease).toMatch(SUBDOMAIN);
         expect(lease.length).toBeLessThanOrEqual(253);
-        // People use what they see in the cluster.
+        // A Lease name maps to itself, because users copy names from the cluster.
         expect(leaseName(lease).lease).toBe(lease);
       }
     }));
 
-  it('of sessions leave room for what follows, and labels of leaders are values of labels', () =>
+  it('session names leave room for their suffix, and leader labels are valid label values', () =>
     forAll(2_000, [name], (original) => {
       const session = `${sessionPrefix(original)}-1f9a3c21`;
       expect(session).toMatch(SUBDOMAIN);

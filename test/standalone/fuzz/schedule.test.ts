@@ -60,13 +60,13 @@ const last: fc.Arbitrary<LastRun> = fc.record({
   ...tries,
 });
 
-/** As it comes back from the API server. */
+/** Parses a Lease after a JSON round trip, as if it came from the API server. */
 const stored = (lease: Lease): ScheduleRecord =>
   parseSchedule(JSON.parse(JSON.stringify(lease)) as Lease);
 const made = (its: Plan): ScheduleRecord => stored(newSchedule(leaseName('Job'), 'ns', its, 0));
 
-describe('a schedule', () => {
-  it('is read as it was written', () =>
+describe('a schedule record', () => {
+  it('survives a round trip', () =>
     forAll(300, [plan, run, run, last], (its, first, second, end) => {
       const begun = stored(withRun(made(its), its, first, 0));
       expect(begun).toMatchObject({ plan: its, run: first, last: undefined, isNewer: false });
@@ -80,7 +80,7 @@ describe('a schedule', () => {
       expect(over).toMatchObject({ run: first, last: lost, earlier: [end] });
     }));
 
-  it('that somebody has edited is refused, or says when it was begun last', () =>
+  it('is rejected after corruption, or still has its last tick', () =>
     forAll(
       1_000,
       [plan, run, last, fc.nat({ max: 2 }), mangling],
@@ -99,7 +99,7 @@ describe('a schedule', () => {
           return;
         }
         if (!record.isNewer) expect(lastTick(record)).toBeTypeOf('number');
-        // What can be read can be written again, and is the same then.
+        // A record that parses must survive another round trip.
         const { run: read, last: over } = record;
         if (read) expect(stored(withRun(record, its, read, 0)).run).toEqual(read);
         if (over) expect(stored(withEnd(record, over, 0)).last).toEqual(over);

@@ -21,7 +21,7 @@ import {
 import { forAll } from './budget.ts';
 import { mangle, mangling } from './mangling.ts';
 
-/** Of one kind: it, as one of several programs states it, and what is done to it. */
+/** One kind of shared state: its definitions in several programs, which may disagree, and its operations. */
 interface Case<State, Operation, Result> {
   readonly kinds: readonly StateKind<State, Operation, Result>[];
   readonly operation: fc.Arbitrary<Operation>;
@@ -44,7 +44,7 @@ const latch = {
 };
 const idOf = (attempt: number): string => `0a-${String(attempt)}`;
 const id = fc.integer({ min: 1, max: 200 }).map(idOf);
-/** All that arrive are seen to live. */
+/** All parties count as alive. */
 const living = new Set(Array.from({ length: 201 }, (_, attempt) => idOf(attempt)));
 const joined = { id, era: id, generation: fc.integer({ min: 1, max: 3 }) };
 const barrier = {
@@ -60,7 +60,10 @@ const barrier = {
   ),
 };
 
-/** What an operation comes to, be it an error. Of a barrier only what is waited for counts. */
+/**
+ * Returns the result of an operation, or its error message. For a barrier, only the era and the generation are
+ * compared.
+ */
 function outcomeOf(apply: () => { readonly result: unknown }): unknown {
   try {
     const { result } = apply();
@@ -86,7 +89,7 @@ describe.each([
   const made = (): Reading<unknown> => stored(newStateLease(first, leaseName('It'), 'ns', 0));
   const stored = (lease: Lease): Reading<unknown> => readingOf(first, lease);
 
-  it('says what was done, and enough for each writer to know what came of its last write', () =>
+  it('stores each state, and lets each writer determine the result of its last write', () =>
     forAll(100, [steps], (all) => {
       let reading = made();
       for (const [index, { by, operation: operated, writer }] of all.entries()) {
@@ -104,13 +107,13 @@ describe.each([
         expect(reading.state).toEqual(state);
         const { applied, writes, forgotten } = reading.record;
         expect(applied.get(name)).toEqual({ ...write, at: writes });
-        // Who is not remembered wrote at most as late as that.
+        // Only 64 writers are remembered, and all of them wrote after the last forgotten write.
         expect(applied.size).toBeLessThanOrEqual(64);
         for (const { at } of applied.values()) expect(at).toBeGreaterThan(forgotten);
       }
     }));
 
-  it('is refused if it cannot be read, or can be written again, whoever edited it', () =>
+  it('is rejected after corruption, or can be written again unchanged', () =>
     forAll(1_000, [steps, fc.nat(), mangling], (all, which, how) => {
       let reading = made();
       for (const { operation: operated, writer } of all.slice(0, 5)) {

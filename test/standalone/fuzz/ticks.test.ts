@@ -4,10 +4,10 @@ import { ticksOf, type Ticks } from '../../../src/protocol/ticks.ts';
 import { forAll } from './budget.ts';
 
 const HOUR_MS = 3_600_000;
-/** The finest step of a clock that counts milliseconds since 1970 in a double, until 2039. */
+/** The resolution of a double that holds milliseconds since 1970, until 2039. */
 const INSTANT_MS = 2 ** -12;
 
-/** Whoever looks, at whatever moment, finds the same ticks in the same order. */
+/** Asserts that `next` and `latest` give the same ticks, regardless of the time at which they are called. */
 function expectAgreement(ticks: Ticks, at: number): void {
   const next = ticks.next(at);
   if (next === undefined) return;
@@ -23,7 +23,7 @@ function expectAgreement(ticks: Ticks, at: number): void {
 }
 
 describe('ticks', () => {
-  it('at any interval are the same for all', async () => {
+  it('of any interval do not depend on when they are computed', async () => {
     const every = fc.integer({ min: 1_000, max: 2_147_483_647 });
     const instants = fc.integer({ min: -3, max: 3 }).map((count) => count * INSTANT_MS);
     await forAll(
@@ -37,7 +37,7 @@ describe('ticks', () => {
     );
   });
 
-  it('of any cron expression are the same for all, also where clocks are set', async () => {
+  it('of any cron expression do not depend on when they are computed, even around DST changes', async () => {
     const changes = Intl.supportedValuesOf('timeZone').flatMap(changesOf);
     expect(changes.length).toBeGreaterThan(100);
     const near = fc.integer({ min: -30 * HOUR_MS, max: 30 * HOUR_MS });
@@ -79,7 +79,7 @@ interface Change {
   readonly at: number;
 }
 
-/** When the clocks of a zone are set in a year, to the hour. */
+/** Returns the times in 2026 at which a zone's UTC offset changes, to the hour. */
 function changesOf(timeZone: string): Change[] {
   const format = new Intl.DateTimeFormat('en', { timeZone, timeZoneName: 'longOffset' });
   const offset = (at: number): string | undefined =>

@@ -12,7 +12,7 @@ import { CHUNKED, UPGRADE, answer, chunk, hostileServer } from './hostile-server
 import { mangle, mangling } from './mangling.ts';
 
 const DEADLINE_MS = 80;
-/** Of a machine that is busy with other tests. */
+/** A generous time limit, for a machine that is busy with other tests. */
 const LATEST_MS = 60_000;
 
 const LEASE: Lease = {
@@ -34,7 +34,7 @@ const LEASE: Lease = {
 };
 const GOOD = JSON.stringify(LEASE);
 
-/** What is sent, and what becomes of the connection then. */
+/** The bytes of a response, and what the server does with the connection afterwards. */
 interface Script {
   readonly name: string;
   readonly bytes: Buffer;
@@ -52,29 +52,29 @@ const withLength = (length: number | string): string =>
 
 const UNENDED = Buffer.concat([Buffer.from(CHUNKED), chunk(GOOD)]);
 
-/** Each of these has been seen of some proxy, or is what one may come to. */
+/** Responses that proxies have been seen to send, or might send. */
 const SCRIPTS: readonly Script[] = [
-  script('nothing, ever', ''),
-  script('nothing, and the end', '', 'end'),
+  script('no response', ''),
+  script('close without a response', '', 'end'),
   script('a reset', '', 'destroy'),
-  script('half of the first line', 'HTTP/1.1 2'),
+  script('a truncated status line', 'HTTP/1.1 2'),
   script('headers that never end', `HTTP/1.1 200 OK\r\nX: ${'x'.repeat(2_000)}`),
   script('headers that are too long', `HTTP/1.1 200 OK\r\nX: ${'x'.repeat(100_000)}\r\n\r\n`),
   script('headers without a body', 'HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\n'),
-  script('headers of no HTTP', '\u0000\u0001\u0002\r\n\r\n'),
-  script('HTTP/2 where none was asked for', 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'),
+  script('binary garbage', '\u0000\u0001\u0002\r\n\r\n'),
+  script('an HTTP/2 preface', 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'),
   script('TLS', Buffer.from('1503010002022e', 'hex'), 'end'),
   script('HTTP/1.0', `HTTP/1.0 200 OK\r\n\r\n${GOOD}`, 'end'),
   script('HTTP/0.9', GOOD, 'end'),
-  script('a continuation only', 'HTTP/1.1 100 Continue\r\n\r\n'),
+  script('only 100 Continue', 'HTTP/1.1 100 Continue\r\n\r\n'),
   script(
-    'hints, then the answer',
+    '103 Early Hints, then the response',
     'HTTP/1.1 103 Early Hints\r\nLink: </x>\r\n\r\n' + withLength(GOOD.length),
   ),
-  script('1xx without end', 'HTTP/1.1 102 Processing\r\n\r\n'.repeat(200)),
-  script('another protocol', UPGRADE),
-  script('another protocol, unnamed', 'HTTP/1.1 101 Switching Protocols\r\n\r\n'),
-  script('another protocol, and its end', `${UPGRADE}x`, 'end'),
+  script('endless 1xx responses', 'HTTP/1.1 102 Processing\r\n\r\n'.repeat(200)),
+  script('an upgrade', UPGRADE),
+  script('101 without an Upgrade header', 'HTTP/1.1 101 Switching Protocols\r\n\r\n'),
+  script('an upgrade, then close', `${UPGRADE}x`, 'end'),
   script(
     '204 with a body',
     `HTTP/1.1 204 No Content\r\nContent-Length: ${String(GOOD.length)}\r\n\r\n${GOOD}`,
@@ -87,31 +87,31 @@ const SCRIPTS: readonly Script[] = [
   script('401 as HTML', answer(401, '<html>')),
   script('403 as HTML', answer(403, '<html>')),
   script('200 as HTML', answer(200, '<html>')),
-  script('429 that asks for a year', answer(429, 'x', ['Retry-After: 31536000'])),
-  script('429 that asks for nothing', answer(429, '', ['Retry-After: -1'])),
-  script('503 that asks for ever', answer(503, 'x', ['Retry-After: 1e308'])),
+  script('429 with a Retry-After of a year', answer(429, 'x', ['Retry-After: 31536000'])),
+  script('429 with a negative Retry-After', answer(429, '', ['Retry-After: -1'])),
+  script('503 with a huge Retry-After', answer(503, 'x', ['Retry-After: 1e308'])),
   script('another Lease', answer(200, GOOD.replace('"lock"', '"other"'))),
   script('a list', answer(200, `{"kind":"LeaseList","metadata":{},"items":[${GOOD}]}`)),
   script('a byte order mark', answer(200, `\ufeff${GOOD}`)),
-  script('bytes that are no UTF-8', answer(200, Buffer.from(GOOD).fill(0xff, 40, 60))),
-  script('compressed, unasked', answer(200, gzipSync(GOOD), ['Content-Encoding: gzip'])),
+  script('invalid UTF-8', answer(200, Buffer.from(GOOD).fill(0xff, 40, 60))),
+  script('unrequested gzip', answer(200, gzipSync(GOOD), ['Content-Encoding: gzip'])),
   script('a length that is too long', withLength(GOOD.length + 10)),
-  script('a length that is too long, and the end', withLength(GOOD.length + 10), 'end'),
+  script('a length that is too long, then close', withLength(GOOD.length + 10), 'end'),
   script('a length that is too short', withLength(GOOD.length - 10)),
-  script('a length that is none', withLength('x')),
+  script('a non-numeric length', withLength('x')),
   script('a length that is negative', withLength(-1)),
   script('two lengths', `HTTP/1.1 200 OK\r\nContent-Length: 5\r\nContent-Length: 6\r\n\r\n${GOOD}`),
   script(
     'length and chunks',
     `HTTP/1.1 200 OK\r\nContent-Length: 5\r\nTransfer-Encoding: chunked\r\n\r\n`,
   ),
-  script('two answers', Buffer.concat([answer(200, GOOD), answer(200, '{}')])),
+  script('two responses', Buffer.concat([answer(200, GOOD), answer(200, '{}')])),
   script('chunks of a wrong size', `${CHUNKED}zz\r\n${GOOD}\r\n0\r\n\r\n`),
   script('a chunk that is too short', `${CHUNKED}ffff\r\n${GOOD}`),
-  script('a chunk that is too short, and the end', `${CHUNKED}ffff\r\n${GOOD}`, 'end'),
-  script('chunks without the last', UNENDED),
-  script('chunks without the last, and the end', UNENDED, 'end'),
-  script('chunks without the last, and a reset', UNENDED, 'destroy'),
+  script('a chunk that is too short, then close', `${CHUNKED}ffff\r\n${GOOD}`, 'end'),
+  script('a missing final chunk', UNENDED),
+  script('a missing final chunk, then close', UNENDED, 'end'),
+  script('a missing final chunk, then reset', UNENDED, 'destroy'),
 ];
 
 const good: fc.Arbitrary<Script> = fc.constant(script('a Lease', answer(200, GOOD)));
@@ -119,7 +119,7 @@ const good: fc.Arbitrary<Script> = fc.constant(script('a Lease', answer(200, GOO
 const anyScript: fc.Arbitrary<Script> = fc.oneof(
   fc.constantFrom(...SCRIPTS),
   good,
-  // A good answer of which something is wrong, whatever.
+  // A valid response with one arbitrary corruption.
   fc
     .record({ mangling, status: fc.constantFrom(200, 201, 200, 409, 404, 500) })
     .map((one) => script('garbled', answer(one.status, mangle(Buffer.from(GOOD), one.mangling)))),
@@ -134,10 +134,10 @@ function play(one: Script, socket: Socket): void {
   else if (one.then === 'destroy') socket.destroy();
 }
 
-describe('an answer that no API server gives', () => {
+describe('a malformed HTTP response', () => {
   expectNoCrash();
 
-  it('is an outcome within the deadline, and harms no other', async () => {
+  it('yields an outcome within the deadline, and does not affect later requests', async () => {
     const server = await hostileServer();
     await forAll(40, [fc.array(anyScript, { minLength: 1, maxLength: 12 })], async (scripts) => {
       const transport = transportTo(server.port);
@@ -161,7 +161,7 @@ describe('an answer that no API server gives', () => {
         if (outcome.kind === 'done') expect(outcome.body.metadata.name).toBe('lock');
         else expect(errorOf(outcome, 'try').message).toMatch(/^cannot try: .{5,5000}$/su);
       }
-      // Whatever the connections were left in.
+      // The transport must recover, whatever state its connections were left in.
       server.respond = (socket) => socket.write(answer(200, GOOD));
       let after = await api.get('lock');
       for (let tries = 0; tries < 20 && after.kind !== 'done'; tries += 1) {
@@ -175,7 +175,7 @@ describe('an answer that no API server gives', () => {
     });
   });
 
-  it.each(SCRIPTS.map((one) => [one.name, one] as const))('%s: alone', async (_, one) => {
+  it.each(SCRIPTS.map((one) => [one.name, one] as const))('yields the correct Lease or an API error: %s', async (_, one) => {
     const { port } = await hostileServer((socket) => play(one, socket));
     const outcome = await leaseApi(transportTo(port), 'default', DEADLINE_MS).get('lock');
     if (outcome.kind === 'done') expect(outcome.body).toEqual(LEASE);

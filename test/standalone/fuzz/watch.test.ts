@@ -34,7 +34,7 @@ function endOfInitialState(version: number): Buffer {
   return event('BOOKMARK', { metadata: { resourceVersion: String(version), annotations } });
 }
 
-/** Cut into pieces of these sizes, in turn. */
+/** Splits the bytes into chunks, cycling through these sizes. */
 function* pieces(bytes: Buffer, sizes: readonly number[]): Generator<Buffer> {
   let from = 0;
   for (let turn = 0; from < bytes.length; turn += 1) {
@@ -44,7 +44,7 @@ function* pieces(bytes: Buffer, sizes: readonly number[]): Generator<Buffer> {
   }
 }
 
-/** A view on a server that answers each watch with the next script, and the last one for ever. */
+/** Starts a view on a server that responds to each watch with the next script, and then repeats the last one. */
 function watched(
   server: Awaited<ReturnType<typeof hostileServer>>,
   scripts: readonly ((socket: Socket) => void)[],
@@ -84,28 +84,28 @@ async function until(view: LeaseView, holds: () => boolean): Promise<void> {
   });
 }
 
-/** A watch that tells of this as the Lease. */
+/** Returns a script that sends this object as the initial state of a watch. */
 function telling(object: object): (socket: Socket) => void {
   const bytes = Buffer.concat([event('ADDED', object), endOfInitialState(8)]);
   return (socket) => socket.write(CHUNKED + chunk(bytes).toString('latin1'), 'latin1');
 }
 
-/** A Lease of which some value is of a wrong type. */
+/** Objects that are not valid Leases, mostly because a field has the wrong type. */
 const { metadata, spec } = lease(8);
 const ODD: readonly [string, object][] = [
   ['without metadata', { spec }],
   ['whose metadata are null', { metadata: null, spec }],
-  ['of another name', { metadata: { ...metadata, name: 'other' }, spec }],
+  ['with another name', { metadata: { ...metadata, name: 'other' }, spec }],
   ['without a uid', { metadata: { ...metadata, uid: '' }, spec }],
   ['whose annotations are a list', { metadata: { ...metadata, annotations: [] }, spec }],
   ['with a number as annotation', { metadata: { ...metadata, annotations: { a: 5 } }, spec }],
-  ['whose labels are a text', { metadata: { ...metadata, labels: 'x' }, spec }],
+  ['whose labels are a string', { metadata: { ...metadata, labels: 'x' }, spec }],
   ['whose owners are null', { metadata: { ...metadata, ownerReferences: [null] }, spec }],
   ['whose managed fields are null', { metadata: { ...metadata, managedFields: [null] }, spec }],
-  ['whose spec is a text', { metadata, spec: 'x' }],
+  ['whose spec is a string', { metadata, spec: 'x' }],
   ['whose holder is an object', { metadata, spec: { ...spec, holderIdentity: {} } }],
-  ['whose duration is a text', { metadata, spec: { ...spec, leaseDurationSeconds: '15' } }],
-  ['whose duration is no whole number', { metadata, spec: { ...spec, leaseDurationSeconds: 1.5 } }],
+  ['whose duration is a string', { metadata, spec: { ...spec, leaseDurationSeconds: '15' } }],
+  ['whose duration is not an integer', { metadata, spec: { ...spec, leaseDurationSeconds: 1.5 } }],
   ['whose renewal is a number', { metadata, spec: { ...spec, renewTime: 5 } }],
 ];
 
@@ -117,7 +117,7 @@ const good = (socket: Socket): void => {
 describe('a watch', () => {
   expectNoCrash();
 
-  it('tells the same state however its bytes arrive', async () => {
+  it('reports the same state regardless of how its bytes are chunked', async () => {
     const server = await hostileServer();
     await forAll(
       40,
@@ -146,7 +146,7 @@ describe('a watch', () => {
     );
   });
 
-  it('that is garbled in any way connects again, and not in a loop', async () => {
+  it('reconnects a bounded number of times after arbitrary corruption', async () => {
     const server = await hostileServer();
     const line = event('ADDED', lease(3)).subarray(0, -1);
     await forAll(
@@ -159,15 +159,15 @@ describe('a watch', () => {
           socket.write(chunk('\n'));
           socket.write(chunk(endOfInitialState(3)));
           if (step.ends) socket.write('0\r\n\r\n');
-          // What is left open and told nothing wrong goes on.
+          // A corrupted event may still be valid, and the watch would then stay connected.
           else setTimeout(() => socket.destroy(), 20);
         });
         using one = watched(server, [...garbled, good]);
         const { view } = one;
-        // As who waits for a lock does: look at each state that is told.
+        // Parse every reported state, as a waiter does.
         const stop = view.subscribe(() => void view.state());
         await until(view, () => view.state()?.lease?.metadata.annotations?.note === 'good');
-        // After each failure it tries once how else a watch may begin.
+        // After each failure, the client may try one other watch mode.
         expect(one.opened()).toBeLessThanOrEqual(2 * steps.length + 1);
         stop();
       },
@@ -176,27 +176,27 @@ describe('a watch', () => {
 
   type Refused = [string, (socket: Socket) => void];
   const refused: Refused[] = [
-    ['ends at once, in order', (socket) => socket.write(`${CHUNKED}0\r\n\r\n`)],
+    ['ends immediately', (socket) => socket.write(`${CHUNKED}0\r\n\r\n`)],
     ['is HTML', (socket) => socket.write(answer(200, '<html>\n</html>\n'))],
     ['is empty', (socket) => socket.write(answer(200, ''))],
     ['is a bare Lease', (socket) => socket.write(answer(200, `${JSON.stringify(lease(1))}\n`))],
-    ['is a change of protocol', (socket) => socket.write(UPGRADE)],
+    ['is a protocol upgrade', (socket) => socket.write(UPGRADE)],
     ['is 204', (socket) => socket.write('HTTP/1.1 204 No Content\r\n\r\n')],
     ['is a redirect', (socket) => socket.write(answer(302, '', ['Location: /']))],
     ['is 401', (socket) => socket.write(answer(401, '{"kind":"Status","message":5}'))],
-    ['is 429 for a moment', (socket) => socket.write(answer(429, '', ['Retry-After: 0']))],
+    ['is 429 with Retry-After 0', (socket) => socket.write(answer(429, '', ['Retry-After: 0']))],
     ['is reset', (socket) => socket.destroy()],
     [
       'begins with a byte order mark',
       (socket) => socket.write(answer(200, `\ufeff${event('ADDED', lease(1)).toString()}`)),
     ],
-    ['is no UTF-8', (socket) => socket.write(answer(200, Buffer.alloc(100, 0xff)))],
-    ['tells of an error without a code', (socket) => socket.write(answer(200, event('ERROR', {})))],
-    ...ODD.map(([what, object]): Refused => [`tells of an object ${what}`, telling(object)]),
+    ['is invalid UTF-8', (socket) => socket.write(answer(200, Buffer.alloc(100, 0xff)))],
+    ['contains an error without a code', (socket) => socket.write(answer(200, event('ERROR', {})))],
+    ...ODD.map(([what, object]): Refused => [`contains an object ${what}`, telling(object)]),
     ['has a broken chunk', (socket) => socket.write(`${CHUNKED}zz\r\n`)],
   ];
 
-  it.each(refused)('that %s connects again, each time later', async (_, script) => {
+  it.each(refused)('reconnects with growing backoff if the response %s', async (_, script) => {
     const server = await hostileServer();
     // With no jitter: 10, 20, 40, 80 ms.
     using one = watched(server, [script, script, script, script, good]);
@@ -209,7 +209,7 @@ describe('a watch', () => {
     stop();
   });
 
-  it('refuses a line that never ends, before it costs much memory', async () => {
+  it('rejects an endless line before it uses much memory', async () => {
     const server = await hostileServer();
     let sent = (): number => 0;
     const endless = (socket: Socket): void => {
@@ -229,10 +229,10 @@ describe('a watch', () => {
   });
 });
 
-describe('an answer that is huge', () => {
+describe('a huge response', () => {
   expectNoCrash();
 
-  it('is refused before it is all in memory', async () => {
+  it('is rejected before it is fully buffered', async () => {
     let sent = (): number => 0;
     const { port } = await hostileServer((socket) => {
       socket.write('HTTP/1.1 200 OK\r\n\r\n');
@@ -243,7 +243,7 @@ describe('an answer that is huge', () => {
     expect(sent()).toBeLessThan(200 * MIB);
   });
 
-  it('is told in a sentence', async () => {
+  it('has its error message truncated', async () => {
     const huge = 'x'.repeat(8 * MIB);
     const status = { kind: 'Status', status: 'Failure', code: 403, reason: 'Forbidden' };
     const { port } = await hostileServer((socket) => {

@@ -5,8 +5,8 @@ import { createServingCertificate } from '../../../src/util/certificates.ts';
 
 const YEAR_MS = 365 * 24 * 3_600_000;
 
-describe('the certificate', () => {
-  it('is for localhost, by an authority of its own', () => {
+describe('the serving certificate', () => {
+  it('is valid for localhost and signed by its own CA', () => {
     const { ca, certificate } = createServingCertificate(Date.now(), 'kube-apiserver');
     const server = new X509Certificate(certificate);
     const authority = new X509Certificate(ca);
@@ -18,12 +18,12 @@ describe('the certificate', () => {
     expect(server.checkIP('::1')).toBe('::1');
   });
 
-  it('is valid after 2049, too', () => {
+  it('encodes dates after 2049 correctly', () => {
     const { ca } = createServingCertificate(Date.UTC(2060, 5, 1), 'kube-apiserver');
     expect(new Date(new X509Certificate(ca).validTo).getUTCFullYear()).toBe(2061);
   });
 
-  it('is kept with the state of a server until it has expired', async () => {
+  it("is reused from a server's saved state unless it has expired", async () => {
     await using first = await ApiServer.start();
     const state = first.state();
     await using second = await ApiServer.start({ state });

@@ -8,7 +8,7 @@ import { processWarnings } from './told.ts';
 
 const WARNING = 'leasehold-guard/principal: would be refused';
 
-/** Lets a client get the same warning twice. Returns the warnings of the process. */
+/** Makes a client receive the same warning twice. Returns the process warnings that were emitted. */
 async function beWarned(options: ConnectOptions): Promise<string[]> {
   const warnings = processWarnings();
   const server = createServer((_, answer) => {
@@ -33,6 +33,6 @@ it('logs a warning of the API server once', async () => {
   ]);
 });
 
-it('gives a process warning if nobody listens', async () => {
+it('emits a warning of the API server as a process warning if there is no logger', async () => {
   expect(await beWarned({})).toEqual([`leasehold: the API server warns: ${WARNING}`]);
 });

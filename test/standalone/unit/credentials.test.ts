@@ -10,7 +10,7 @@ function given(authorization: string, expiresAt?: number): Given {
   return { authorization, certificate: {}, expiresAt };
 }
 
-/** Gives `first` at once; each question after it waits for its answer. */
+/** Creates credentials whose source returns `first` immediately. Later calls block until the test resolves them. */
 async function questions(first: Given, interactive = false) {
   const answers: ((answer: Given) => void)[] = [];
   let isFirst = true;
@@ -24,8 +24,8 @@ async function questions(first: Given, interactive = false) {
   return { credentials, answers };
 }
 
-describe('credentials that a program gives', () => {
-  it('leave it alone when it hangs, and start others beside it, ever more rarely', async () => {
+describe('credentials from a plugin', () => {
+  it('a hanging plugin is left running, and further runs start at growing intervals', async () => {
     const { credentials, answers } = await questions(given('one'));
     const refusedAfter = async (seconds: number): Promise<string | undefined> => {
       now += seconds * 1_000;
@@ -37,7 +37,7 @@ describe('credentials that a program gives', () => {
     expect(answers).toHaveLength(2);
     answers[0]?.(given('late'));
     expect(await first).toBe('late');
-    // The other one still runs.
+    // The second run is still pending.
     void refusedAfter(0);
     expect(answers).toHaveLength(2);
     for (let count = 0; count < 10; count += 1) void refusedAfter(31);
@@ -48,7 +48,7 @@ describe('credentials that a program gives', () => {
     expect(await last).toBe('new');
   });
 
-  it('wait for the person that an interactive one asks', async () => {
+  it('an interactive plugin is not run again while it waits for the user', async () => {
     const { credentials, answers } = await questions(given('one'), true);
     void credentials.authorization(true);
     now += 3_600_000;
@@ -70,7 +70,7 @@ describe('the backoff of a credential plugin', () => {
     };
     const credentials = givenCredentials({ obtain, interactive: false }, clock);
     await credentials.authorization(false);
-    /** Returns the seconds after which the plugin ran. */
+    /** Retries for this many seconds, and returns the times in seconds at which the plugin ran. */
     const retryFor = async (seconds: number): Promise<number[]> => {
       const start = now;
       for (; now < start + seconds * 1_000; now += 250) {

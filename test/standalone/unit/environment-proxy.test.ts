@@ -7,7 +7,7 @@ import { transportTo } from './local-server.ts';
 const addressOf = (env: NodeJS.ProcessEnv, server = 'https://api.example'): string | undefined =>
   environmentProxy(env, server)?.url.href;
 
-describe('the proxy of the environment', () => {
+describe('the proxy from environment variables', () => {
   it.each([
     [{}, undefined],
     [{ HTTPS_PROXY: 'http://proxy:3128' }, 'http://proxy:3128/'],
@@ -18,11 +18,11 @@ describe('the proxy of the environment', () => {
     [{ HTTPS_PROXY: 'http://' }, undefined],
     [{ HTTP_PROXY: 'http://proxy:3128' }, undefined],
     [{ ALL_PROXY: 'http://proxy:3128' }, undefined],
-  ])('%j', (env, proxy) => {
+  ])('for %j is %s', (env, proxy) => {
     expect(addressOf(env)).toBe(proxy);
   });
 
-  it('is another one for http', () => {
+  it('comes from HTTP_PROXY for an http server', () => {
     const env = { HTTPS_PROXY: 'http://one', HTTP_PROXY: 'http://two' };
     expect(addressOf(env, 'http://api.example')).toBe('http://two/');
   });
@@ -37,7 +37,7 @@ describe('the proxy of the environment', () => {
   });
 });
 
-// As `golang.org/x/net/http/httpproxy` answers.
+// The expected results are those of `golang.org/x/net/http/httpproxy`.
 describe('NO_PROXY', () => {
   const byName = 'https://api.example:6443';
   const byAddress = 'https://10.1.2.3:6443';
@@ -63,7 +63,7 @@ describe('NO_PROXY', () => {
     [byAddress6, 'fd00::/8'],
     [byAddress6, 'fd00::1'],
     [byAddress6, '[fd00::1]:6443'],
-  ])('%s is reached directly by %j', (server, list) => {
+  ])('bypasses the proxy for %s if set to %j', (server, list) => {
     expect(
       addressOf({ HTTPS_PROXY: 'p', HTTP_PROXY: 'p', NO_PROXY: list }, server),
     ).toBeUndefined();
@@ -87,12 +87,12 @@ describe('NO_PROXY', () => {
     [byAddress, 'fd00::/8'],
     [byAddress6, '[fd00::1]'],
     [byAddress6, '[fd00::1]:443'],
-  ])('%s is reached through the proxy in spite of %j', (server, list) => {
+  ])('does not bypass the proxy for %s if set to %j', (server, list) => {
     expect(addressOf({ HTTPS_PROXY: 'p', NO_PROXY: list }, server)).toBe('http://p/');
   });
 });
 
-it('who uses a proxy that cannot reach the API server is told of NO_PROXY', async () => {
+it('the error suggests NO_PROXY if a proxy from the environment rejects the tunnel', async () => {
   const proxy = await httpProxy({ status: 403 });
   const server = 'https://10.96.0.1';
   const env = { HTTPS_PROXY: `http://127.0.0.1:${String(proxy.port)}`, NO_PROXY: '.svc' };

@@ -27,7 +27,7 @@ beforeEach(() => {
   vi.mocked(isatty).mockReturnValue(false);
 });
 
-/** @param user - fields beside the plugin */
+/** @param user - further fields of the user, besides `exec` */
 function write(exec: object, user: object = {}, cluster: object = {}): string {
   const server = { server: 'https://127.0.0.1:1', ...cluster };
   return files.write('config', kubeconfigOf(server, { exec, ...user }));
@@ -42,7 +42,7 @@ function script(text: string, fields: object = {}): object {
   return { apiVersion: API_VERSION, command: 'sh', args: ['-c', text], ...fields };
 }
 
-/** What a plugin prints that gives these. */
+/** Returns the output of a plugin with this status. */
 function credential(status: object): string {
   return JSON.stringify({ apiVersion: API_VERSION, kind: 'ExecCredential', status });
 }
@@ -51,7 +51,7 @@ function printed(status: object): string {
   return `echo '${credential(status)}'`;
 }
 
-/** What a plugin reads in KUBERNETES_EXEC_INFO. */
+/** Returns the KUBERNETES_EXEC_INFO that a plugin receives. */
 async function info(fields: object, cluster?: object): Promise<unknown> {
   const text = `printenv KUBERNETES_EXEC_INFO >${files.path('info')}; ${printed({ token: 't' })}`;
   await access(script(text, fields), {}, cluster);
@@ -59,7 +59,7 @@ async function info(fields: object, cluster?: object): Promise<unknown> {
 }
 
 describe('an exec plugin', () => {
-  it('is told what is wanted', async () => {
+  it('receives the API version and interactivity in KUBERNETES_EXEC_INFO', async () => {
     expect(await info({ interactiveMode: 'Never' })).toEqual({
       kind: 'ExecCredential',
       apiVersion: API_VERSION,
@@ -70,7 +70,7 @@ describe('an exec plugin', () => {
     });
   });
 
-  it('is told of the cluster if it wants to', async () => {
+  it('receives the cluster info if provideClusterInfo is set', async () => {
     const config = { audience: 'leases', retries: 3 };
     const { certificate } = await createAuthority();
     const authority = Buffer.from(certificate).toString('base64');
@@ -97,34 +97,34 @@ describe('an exec plugin', () => {
     ['Always', true, true],
     ['Never', true, false],
   ])(
-    'with interactiveMode %s and a terminal: %s',
+    'with interactiveMode %s and terminal=%s gets interactive=%s',
     async (interactiveMode, hasTerminal, expected) => {
       vi.mocked(isatty).mockReturnValue(hasTerminal);
       expect(await info({ interactiveMode })).toMatchObject({ spec: { interactive: expected } });
     },
   );
 
-  it('that reads standard input finds its end', async () => {
+  it('gets EOF on stdin if it is not interactive', async () => {
     const credentials = await access(script(`cat; ${printed({ token: 't' })}`));
     expect(await credentials.authorization(false)).toBe('Bearer t');
   });
 
-  it('writes to standard error of this process', () => {
+  it('inherits stderr', () => {
     const kubeconfig = write(script(`echo 'open the browser' >&2; ${printed({ token: 't' })}`));
     expect(runWith(kubeconfig)).toBe('open the browser\n');
   });
 
-  it('does not keep this process running if it hangs later', async () => {
+  it('does not keep the process alive if a later run hangs', async () => {
     const hang = `echo $$ >${files.path('pid')}; exec sleep 60 2>&1`;
     const text = `[ -e ${files.path('ran')} ] && { ${hang}; }; touch ${files.path('ran')}; ${printed({ token: 't' })}`;
     runWith(write(script(text)), 'void access.authorization(true);');
     const pid = (): string => (existsSync(files.path('pid')) ? files.read('pid') : '');
     await expect.poll(pid).toMatch(/\n$/);
-    // Fails if it has ended: then it was waited for.
+    // This throws if the plugin has already exited, which would mean that the process waited for it.
     process.kill(Number(pid()));
   });
 
-  /** What a process prints that has access by this kubeconfig. */
+  /** Runs a process that opens this kubeconfig, and returns its output. */
   function runWith(kubeconfig: string, then = ''): string {
     const module = new URL('../../../src/kube/config/kubeconfig.ts', import.meta.url).href;
     const clockModule = new URL('../../../src/kube/system-clock.ts', import.meta.url).href;
@@ -137,7 +137,7 @@ describe('an exec plugin', () => {
     return execFileSync('sh', ['-c', shell], { input: code, encoding: 'utf8' });
   }
 
-  it('has arguments and variables as they are written', async () => {
+  it('receives numeric-looking arguments and variables exactly as written', async () => {
     const exec = `{ command: sh, args: [-c, 'echo "$0 $ID" >${files.path('seen')}; cat ${files.path('t')}', 007], env: [{ name: ID, value: 0123 }] }`;
     files.write('t', credential({ token: 't' }));
     const kubeconfig = write({});
@@ -146,7 +146,7 @@ describe('an exec plugin', () => {
     expect(files.read('seen')).toBe('007 0123\n');
   });
 
-  it('runs again when its credentials expire, unless our clock is ahead of them', async () => {
+  it('runs again when its credentials expire, unless they were already expired when issued', async () => {
     now = Date.parse('2030-01-01T00:00:00Z');
     const give = (token: string, expirationTimestamp: string): string =>
       files.write('credential', credential({ token, expirationTimestamp }));
@@ -160,7 +160,7 @@ describe('an exec plugin', () => {
     expect(await credentials.authorization(false)).toBe('Bearer two');
   });
 
-  it('that fails when its credentials have expired may be replaced in the kubeconfig', async () => {
+  it('is reloaded from the kubeconfig after it has failed', async () => {
     const expirationTimestamp = new Date(now + 60_000).toISOString();
     const give = printed({ token: 'one', expirationTimestamp });
     const credentials = await access(script(`[ ! -e ${files.path('gone')} ] && ${give}`));
@@ -171,7 +171,7 @@ describe('an exec plugin', () => {
     expect(await credentials.authorization(false)).toBe('Bearer two');
   });
 
-  it('gives certificates, of which the last one counts', async () => {
+  it('can rotate the client certificate', async () => {
     const authority = await createAuthority();
     const create = (): Promise<KeyPair> => createClientCertificate(authority, 'jane', []);
     const [one, two] = [await create(), await create()];
@@ -189,14 +189,14 @@ describe('an exec plugin', () => {
     expect(credentials.tls).toEqual({ cert: two.certificate, key: two.key });
   });
 
-  it('is asked after the token that stands beside it', async () => {
+  it("is used only after the user's static token is rejected", async () => {
     const credentials = await access(script(printed({ token: 'plugin' })), { token: 'own' });
     expect(await credentials.authorization(false)).toBe('Bearer own');
     expect(await credentials.authorization(true)).toBe('Bearer plugin');
   });
 });
 
-describe('an exec plugin that cannot be used is an error', () => {
+describe('an unusable exec plugin', () => {
   it.each([
     [{ apiVersion: 'v1' }, /: exec plugin sh: unknown apiVersion v1$/],
     [{ interactiveMode: 'Always' }, /is Always, but standard input is not a terminal$/],
@@ -210,13 +210,13 @@ describe('an exec plugin that cannot be used is an error', () => {
       { command: 'leasehold-none', installHint: 'apt install \u001B[1mit' },
       /exec plugin leasehold-none: there is no such program\n\napt install it$/,
     ],
-  ])('%s', async (fields, message) => {
+  ])('fails with CONFIGURATION for the settings %s', async (fields, message) => {
     await expect(access(script('exit 1', fields))).rejects.toEqual(
       failure('CONFIGURATION', message),
     );
   });
 
-  it.each(['leasehold-none', '/'])('%s, whose arguments are not told', async (command) => {
+  it.each(['leasehold-none', '/'])('does not leak its arguments in the error for the command %s', async (command) => {
     const error: unknown = await access({ command, args: ['--client-secret=abc'] }).catch(
       (thrown: unknown) => thrown,
     );
@@ -235,7 +235,7 @@ describe('an exec plugin that cannot be used is an error', () => {
     [printed({}), /gave neither a token nor a certificate$/],
     [printed({ clientKeyData: 'k' }), /gave only one of certificate and key$/],
     [printed({ token: 't', expirationTimestamp: 'soon' }), /is not a time$/],
-  ])('%s', async (text, message) => {
+  ])('fails with a specific message for the script %s', async (text, message) => {
     await expect(access(script(text))).rejects.toThrow(message);
   });
 });

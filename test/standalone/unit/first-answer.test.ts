@@ -24,7 +24,7 @@ const answered = (status: number): Failed => ({
   error: new Error(`HTTP ${String(status)}`),
 });
 
-/** For how long it is tried again, to the second, and what is told of it. */
+/** Returns for how many seconds a failure is retried, and the events that are emitted. */
 async function persistence(outcome: Failed, limit?: number) {
   const time = new VirtualTime();
   const events: LeaseholdEvent[] = [];
@@ -35,41 +35,41 @@ async function persistence(outcome: Failed, limit?: number) {
   return { seconds: Math.round((time.now - from) / 1_000), told: events.map(({ type }) => type) };
 }
 
-describe('the first request of a client is sent again', () => {
+describe('the first request of a client', () => {
   it.each([
-    ['nobody listens yet', unanswered('ECONNREFUSED'), 30],
-    ['a name is not answered yet', unanswered('EAI_AGAIN'), 30],
+    ['the connection is refused', unanswered('ECONNREFUSED'), 30],
+    ['DNS fails temporarily', unanswered('EAI_AGAIN'), 30],
     [
-      'a machine that has just started does not know the time',
+      'the certificate is not yet valid',
       unanswered('CERT_NOT_YET_VALID'),
       30,
     ],
-    ['a proxy has no server yet', answered(503), 30],
+    ['a proxy has no backend yet', answered(503), 30],
     ['the server is busy', refused(429, '', 'no'), 30],
-    ['a token is not known yet', refused(401, '', 'no'), 5],
-  ])('while %s', async (_, outcome, seconds) => {
+    ['the token is rejected, for up to 5 s', refused(401, '', 'no'), 5],
+  ])('is retried while %s', async (_, outcome, seconds) => {
     expect(await persistence(outcome, 30_000)).toEqual({ seconds, told: ['api-trouble'] });
   });
 
   it.each([
     ['the host is unknown', unanswered('ENOTFOUND')],
-    ['its certificate is not accepted', unanswered('SELF_SIGNED_CERT_IN_CHAIN')],
-    ['its certificate is for another name', unanswered('ERR_TLS_CERT_ALTNAME_INVALID')],
-    ['its authority is unknown', unanswered('UNABLE_TO_VERIFY_LEAF_SIGNATURE')],
-    ['it does not speak TLS', unanswered('EPROTO')],
-    ['something else answers', answered(404)],
-    ['it is not permitted', refused(403, '', 'no')],
-  ])('not when %s', async (_, outcome) => {
+    ['the certificate is self-signed', unanswered('SELF_SIGNED_CERT_IN_CHAIN')],
+    ['the certificate is for another name', unanswered('ERR_TLS_CERT_ALTNAME_INVALID')],
+    ['the CA is unknown', unanswered('UNABLE_TO_VERIFY_LEAF_SIGNATURE')],
+    ['the server does not use TLS', unanswered('EPROTO')],
+    ['another service responds', answered(404)],
+    ['it is forbidden', refused(403, '', 'no')],
+  ])('is not retried if %s', async (_, outcome) => {
     expect(await persistence(outcome, 30_000)).toEqual({ seconds: 0, told: [] });
   });
 
-  it('for ever without a limit, and not at all with none left', async () => {
+  it('is retried forever without a timeout, and not at all with a timeout of 0', async () => {
     expect((await persistence(unanswered('ECONNREFUSED'))).seconds).toBeGreaterThanOrEqual(3_600);
     expect((await persistence(unanswered('ECONNREFUSED'), 0)).seconds).toBe(0);
   });
 });
 
-it('a client connects when its API server comes later', async () => {
+it('connect succeeds if the API server starts within connectTimeout', async () => {
   const first = await ApiServer.start();
   const kubeconfig = filesForTest().write('kubeconfig', first.kubeconfig());
   const { port } = first;

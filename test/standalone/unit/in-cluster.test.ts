@@ -25,7 +25,7 @@ describe('the service account of a Pod', () => {
     return inClusterAccess(env, clock, files.path());
   }
 
-  it('does without a ca.crt, and says so', () => {
+  it('works without a ca.crt, and mentions that in its source', () => {
     const account = access();
     expect(account.tls).toEqual({});
     expect(account.source).toBe('the service account of this Pod (it has no ca.crt)');
@@ -34,7 +34,7 @@ describe('the service account of a Pod', () => {
     expect(access().tls).toEqual({ ca: 'CA' });
   });
 
-  it('is in the namespace default if it names none', () => {
+  it('uses the namespace default if the namespace file is missing or empty', () => {
     expect(access().namespace).toBe('default');
     files.write('namespace', '\n');
     expect(access().namespace).toBe('default');
@@ -47,7 +47,7 @@ describe('the service account of a Pod', () => {
     expect(isInCluster(ENV, files.path())).toBe(false);
   });
 
-  it('reads its token again when it is refused, and after a minute', async () => {
+  it('reloads its token after a rejection, and after a minute', async () => {
     files.write('namespace', 'billing\n');
     let now = 0;
     const clock = { ...systemClock(), now: () => now };
@@ -61,7 +61,7 @@ describe('the service account of a Pod', () => {
     expect(await account.authorization(false)).toBe('Bearer three');
   });
 
-  it('keeps its token while the file is empty, as it may be while it is written', async () => {
+  it('keeps its token while the token file is empty', async () => {
     const account = access();
     files.write('token', '');
     expect(await account.authorization(true)).toBe('Bearer one');
@@ -70,11 +70,11 @@ describe('the service account of a Pod', () => {
     expect(await account.authorization(true)).toBe('Bearer two');
   });
 
-  it('reaches its API server directly, whatever proxy the environment names', () => {
+  it('ignores HTTPS_PROXY', () => {
     expect(access({ ...ENV, HTTPS_PROXY: 'http://proxy:3128' })).not.toHaveProperty('agent');
   });
 
-  it('goes on when the authority of its cluster is replaced', async () => {
+  it('picks up a rotated cluster CA', async () => {
     const servedBy = async (authority: KeyPair): Promise<ServerOptions> => {
       const { certificate, key } = await createServingCertificate(authority);
       return { cert: certificate, key };

@@ -18,8 +18,8 @@ function statusBody(reason: string, message = 'no', details: object = {}): objec
   return { kind: 'Status', status: 'Failure', reason, message, details };
 }
 
-describe('an answer', () => {
-  it('with an object is done, and tells the server’s clock', () => {
+describe('an HTTP response', () => {
+  it('with a 2xx status and a JSON object is done, and has the server time', () => {
     const date = 'Thu, 01 Jan 2026 00:00:05 GMT';
     expect(answer(200, { kind: 'Lease' }, { date })).toEqual({
       kind: 'done',
@@ -30,13 +30,13 @@ describe('an answer', () => {
     expect(answer(201, {})).toMatchObject({ kind: 'done', status: 201, serverTime: undefined });
   });
 
-  it('of 2xx that is no object leaves the outcome unknown', () => {
+  it('with a 2xx status but no JSON object has an unknown outcome', () => {
     for (const body of ['', 'ok', '[]', 'null', '{"kind":']) {
       expect(answer(200, body)).toMatchObject({ kind: 'unknown', sent: true });
     }
   });
 
-  it('404 of a proxy is no missing Lease', () => {
+  it('with a 404 from a proxy does not count as a missing Lease', () => {
     const html = answer(404, '<html>404 Not Found</html>');
     expect(html).toMatchObject({ kind: 'unknown', sent: true });
     expect(isMissing(html)).toBe(false);
@@ -44,19 +44,19 @@ describe('an answer', () => {
     expect(isMissing(answer(404, statusBody('NotFound')))).toBe(true);
   });
 
-  it('429 is refused, whoever says so and however', () => {
+  it('with status 429 is a rejection, even without a Status body', () => {
     const refused = answer(429, 'Too many requests', { 'retry-after': '3' });
     expect(refused).toMatchObject({ kind: 'refused', status: 429, retryAfter: 3_000 });
     expect(answer(429, '', { 'retry-after': 'soon' })).toMatchObject({ retryAfter: undefined });
   });
 
-  it.each([500, 502, 503, 504])('%i leaves the outcome unknown', (status) => {
+  it.each([500, 502, 503, 504])('with status %i has an unknown outcome', (status) => {
     const unknown = { kind: 'unknown', sent: true, status };
     expect(answer(status, 'timed out')).toMatchObject(unknown);
     expect(answer(status, statusBody('Timeout'))).toMatchObject(unknown);
   });
 
-  it('409, and 422 for another uid, are conflicts', () => {
+  it('with status 409, or 422 for a different uid, is a conflict', () => {
     expect(isConflict(answer(409, statusBody('Conflict')))).toBe(true);
     const causes = (field: string): object => ({
       causes: [{ field, reason: 'FieldValueInvalid' }],
@@ -80,7 +80,7 @@ describe('an answer', () => {
     [404, statusBody('NotFound', 'namespaces "x" not found'), 'NAMESPACE_NOT_FOUND', false],
     [422, statusBody('Invalid'), 'API_ERROR', false],
     [503, 'away', 'API_UNREACHABLE', true],
-  ])('%i becomes an error with a code', (status, body, code, temporary) => {
+  ])('with status %i maps to the right error code', (status, body, code, temporary) => {
     const outcome = answer(status, body);
     if (outcome.kind === 'done') throw new Error('done');
     expect(errorOf(outcome, 'try')).toMatchObject({ code });
@@ -88,18 +88,18 @@ describe('an answer', () => {
   });
 });
 
-describe('an event of a watch', () => {
+describe('a watch event', () => {
   const of = (text: string): WatchEvent => WatchEvent.of(Buffer.from(text));
   const object = '{"kind":"Lease","metadata":{"name":"x","resourceVersion":"42"}}';
 
-  it('tells type and version without being parsed', () => {
+  it('provides its type and resourceVersion without a full parse', () => {
     const event = of(`{"type":"MODIFIED","object":${object}}`);
     expect([event.type, event.version()]).toEqual(['MODIFIED', 42n]);
     expect(event.object().metadata).toMatchObject({ name: 'x' });
     expect(of(`{"object":${object},"type":"DELETED"}`).type).toBe('DELETED');
   });
 
-  it('knows the bookmark that ends the initial state', () => {
+  it('recognizes the bookmark that ends the initial events', () => {
     const bookmark = (annotations: string): WatchEvent =>
       of(`{"type":"BOOKMARK","object":{"metadata":{"resourceVersion":"7"${annotations}}}}`);
     const end = bookmark(',"annotations":{"k8s.io/initial-events-end":"true"}');
@@ -107,7 +107,7 @@ describe('an event of a watch', () => {
     expect(bookmark('').endsInitialState()).toBe(false);
   });
 
-  it('of garbage is an error', () => {
+  it('throws if it is malformed', () => {
     for (const text of ['', '<html>', '{}', '{"type":"OTHER"}', 'null']) {
       expect(() => of(text)).toThrow();
     }
@@ -125,7 +125,7 @@ describe('the watch of one Lease', () => {
     return Buffer.from(`${JSON.stringify({ type: 'DELETED', object })}\n`);
   };
 
-  it('does not take the end of another Lease for the end of this one', () => {
+  it('rejects a DELETED event for a different Lease', () => {
     const reader = new WatchReader('x', false);
     expect(() => reader.read(deletion('y'))).toThrow('it is y, not x');
     expect(new WatchReader('x', false).read(deletion('x'))).toEqual({
@@ -136,7 +136,7 @@ describe('the watch of one Lease', () => {
   });
 });
 
-describe('a permission that is denied', () => {
+describe('a denied permission', () => {
   const denied = refused(403, 'Forbidden', 'no');
   const requestsOf = (answerTo: (path: string) => Outcome<unknown>): Requests => ({
     request: <T>({ path }: KubeRequest) => Promise.resolve(answerTo(path) as Outcome<T>),
@@ -151,12 +151,12 @@ describe('a permission that is denied', () => {
   const unread = refused(403, 'Forbidden', 'forbidden: User "jane" cannot get path "/readyz"');
 
   it.each([
-    ['may come back if the API server has listed it', ready, true, true],
-    ['may come if the API server has just started', starting, false, true],
-    ['may come if the API server denies what every user may ask', unread, false, true],
+    ['is transient if a rules review had confirmed it', ready, true, true],
+    ['is transient if the API server has just started', starting, false, true],
+    ['is transient if the API server also denies /readyz', unread, false, true],
     ['is missing if a proxy denies everything', denied, false, false],
     [
-      'may come while a post-start hook runs',
+      'is transient while a post-start hook runs',
       failing('poststarthook/rbac/bootstrap-roles'),
       false,
       true,
@@ -168,7 +168,7 @@ describe('a permission that is denied', () => {
       false,
     ],
     ['is missing if a gateway does not route /readyz', answer(404, 'not found'), false, false],
-    ['may come if a gateway cannot reach the server', answer(502, 'bad gateway'), false, true],
+    ['is transient if a gateway cannot reach the server', answer(502, 'bad gateway'), false, true],
     ['is missing otherwise', ready, false, false],
   ])('%s', async (_, readiness, isListed, mayPass) => {
     const requests = requestsOf((path) => (path === '/readyz' ? readiness : denied));
@@ -178,7 +178,7 @@ describe('a permission that is denied', () => {
     expect(await api.get('x')).toEqual(told);
   });
 
-  it('may come if the API server says that it is ready, and knows no roles yet', async () => {
+  it('is transient if the API server is ready but has not loaded its roles', async () => {
     const role = 'clusterrole.rbac.authorization.k8s.io "system:basic-user" not found';
     const early = { ...denied, message: `leases is forbidden: rbac: RBAC: [${role}]` };
     const requests = requestsOf((path) => (path === '/readyz' ? ready : early));
@@ -191,12 +191,12 @@ describe('a permission that is denied', () => {
     ['is missing if only an unrelated readiness check fails', failing('etcd'), '', false],
     ['is unknown if the API server has just started', starting, '', undefined],
     [
-      'is unknown if the API server says that it is ready, and knows no roles yet',
+      'is unknown if the API server is ready but has not loaded its roles',
       ready,
       'RBAC: clusterrole.rbac.authorization.k8s.io "system:basic-user" not found',
       undefined,
     ],
-  ])('in a review %s', async (_, readiness, evaluationError, expected) => {
+  ])('in an access review %s', async (_, readiness, evaluationError, expected) => {
     const review = answer(201, { status: { allowed: false, evaluationError } });
     const requests = requestsOf((path) => (path === '/readyz' ? readiness : review));
     const access = { namespace: 'default', verb: 'get', group: '', resource: 'pods' };

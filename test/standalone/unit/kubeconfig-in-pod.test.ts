@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
 
-const url = (path: string): string => new URL(`../../src/${path}`, import.meta.url).href;
+const url = (path: string): string => new URL(`../../../src/${path}`, import.meta.url).href;
 
 /** Prints the modules of client-node that are loaded after each step. It sends no request. */
 const PROGRAM = `
@@ -21,7 +21,7 @@ fs.readFileSync = (path, ...rest) => String(path).startsWith('/var/run/secrets/'
 syncBuiltinESMExports();
 
 await import('${url('index.ts')}');
-const { openCluster } = await import('${url('cluster/cluster.ts')}');
+const { openCluster } = await import('${url('kube/cluster.ts')}');
 const { namespace } = await openCluster({});
 const inPod = [...loaded];
 await openCluster({ kubeconfig: '/dev/null' }).catch(() => undefined);

@@ -132,7 +132,7 @@ describe.each(MAJORS)('a KubeConfig of client-node version $major', ({ major, cr
     expect(await trusting()).toEqual({});
   });
 
-  it('uses a changed user from the next request on', async () => {
+  it('uses a changed user starting with the next request', async () => {
     const cluster = await startEchoServer();
     const config = configOf(cluster, { token: 'one', impersonateUser: 'jane' });
     const request = await clientOf(config);

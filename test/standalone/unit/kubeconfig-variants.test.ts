@@ -16,7 +16,7 @@ async function read(file: string | Buffer): Promise<Meaning> {
   };
 }
 
-it.each(VARIANTS)('a kubeconfig with $name', async ({ file, expected }) => {
+it.each(VARIANTS)('gives the expected settings or error for the kubeconfig variant $name', async ({ file, expected }) => {
   if (!(expected instanceof RegExp)) {
     expect(await read(file)).toEqual(expected);
     return;

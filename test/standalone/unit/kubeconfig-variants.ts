@@ -1,17 +1,17 @@
-/** What a kubeconfig says, in the words of its fields. */
+/** The effective settings of a kubeconfig. */
 export interface Meaning {
   readonly namespace: string;
   readonly token: string;
   readonly insecure: boolean;
 }
 
-/** A kubeconfig as people, editors and other programs write it. */
+/** One way in which users, editors or other programs write a kubeconfig. */
 interface Variant {
   readonly name: string;
   readonly file: string | Buffer;
-  /** What it means, or the error. */
+  /** The expected settings, or the expected error. */
   readonly expected: Meaning | RegExp;
-  /** Where kubectl refuses the file, but nothing in it can be misunderstood. */
+  /** Set if kubectl rejects the file, while leasehold accepts it because it is unambiguous. */
   readonly isRefusedByKubectl?: true;
 }
 

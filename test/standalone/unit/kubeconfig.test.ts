@@ -28,7 +28,7 @@ afterEach(() => {
   vi.unstubAllEnvs();
 });
 
-/** By a kubeconfig with this text. */
+/** Opens a kubeconfig with this text. */
 function accessBy(text: string): Promise<ClusterAccess> {
   return kubeconfigAccess({ kubeconfig: files.write('config', text), context: undefined }, clock);
 }
@@ -51,7 +51,7 @@ async function clientCertificates(): Promise<[KeyPair, KeyPair]> {
 }
 
 describe('a kubeconfig', () => {
-  it('names server, namespace, and where they came from', async () => {
+  it('provides the server, the namespace and a description of its source', async () => {
     const { server, namespace, source } = await access('', 'token: t');
     expect({ server, namespace, source }).toEqual({
       server: 'https://10.0.0.1:6443',
@@ -70,7 +70,7 @@ describe('a kubeconfig', () => {
     expect(await (await access('', user)).authorization(false)).toBe(header);
   });
 
-  it('reads a token file again when it is old, or its token was refused', async () => {
+  it('reloads a token file periodically, and after a rejection', async () => {
     files.write('token', 'one\n');
     const credentials = await access('', 'tokenFile: token, token: unused');
     files.write('token', 'two\n');
@@ -83,7 +83,7 @@ describe('a kubeconfig', () => {
     expect(await credentials.authorization(true)).toBe('Bearer three');
   });
 
-  it('takes the token beside a token file until that can be read', async () => {
+  it('uses the inline token until the token file is readable', async () => {
     const credentials = await access('', 'tokenFile: token, token: beside');
     files.write('token', 'in the file\n');
     expect(await credentials.authorization(true)).toBe('Bearer in the file');
@@ -91,7 +91,7 @@ describe('a kubeconfig', () => {
     expect(await credentials.authorization(true)).toBe('Bearer in the file');
   });
 
-  it('is read again when its credentials were refused', async () => {
+  it('is reloaded when its credentials are rejected', async () => {
     const credentials = await access('', 'token: one, as: jane');
     await access('', 'token: two, as: joe');
     expect(await credentials.authorization(false)).toBe('Bearer one');
@@ -102,7 +102,7 @@ describe('a kubeconfig', () => {
     expect(await credentials.authorization(true)).toBe('Bearer two');
   });
 
-  it('read again gives its new certificate, and a new plugin one answer for all', async () => {
+  it('after a reload, uses the new certificate, and runs a new plugin once for concurrent requests', async () => {
     const [one, two] = await clientCertificates();
     const data = ({ certificate, key }: KeyPair): string =>
       `client-certificate-data: ${Buffer.from(certificate).toString('base64')}, ` +
@@ -120,7 +120,7 @@ describe('a kubeconfig', () => {
     expect(files.read('runs')).toBe('\n');
   });
 
-  it('read again runs its new plugin again if that hangs', async () => {
+  it('after a reload, restarts a new plugin that hangs', async () => {
     const credentials = await access('', 'token: one');
     const pid = files.path('pid');
     const script = `[ -e ${pid} ] || { echo $$ >${pid}; exec sleep 60; }; echo '{ "status": { "token": "t" } }'`;
@@ -137,7 +137,7 @@ describe('a kubeconfig', () => {
     await expect(first).rejects.toThrow(/failed with SIGTERM;/);
   });
 
-  it('read again gives credentials of its own context, and only for the same server', async () => {
+  it('after a reload, keeps its original context, and ignores credentials for another server', async () => {
     const credentials = await access('', 'token: one');
     const other = files.read('config').replace('token: one', 'token: two');
     files.write('config', other.replace('10.0.0.1', '10.0.0.2'));
@@ -146,7 +146,7 @@ describe('a kubeconfig', () => {
     expect(await credentials.authorization(true)).toBe('Bearer two');
   });
 
-  it('reads certificates again when they are old or refused, and keeps them until all fits', async () => {
+  it('reloads certificates periodically or after a rejection, but only once certificate and key match', async () => {
     const [one, two] = await clientCertificates();
     files.write('tls.crt', one.certificate);
     files.write('tls.key', one.key);
@@ -168,7 +168,7 @@ describe('a kubeconfig', () => {
     expect(later()).toEqual(tls);
   });
 
-  it('takes data before files, which are relative to it, and the settings of TLS', async () => {
+  it('applies the TLS settings, resolves relative paths, and prefers inline data to files', async () => {
     files.write('ca.crt', 'from the file');
     const file =
       ', tls-server-name: name, insecure-skip-tls-verify: true, certificate-authority: ca.crt';
@@ -178,7 +178,7 @@ describe('a kubeconfig', () => {
     expect((await access(data, '')).tls).toEqual({ ca: Buffer.from('data'), ...options });
   });
 
-  it('impersonates', async () => {
+  it('provides impersonation headers', async () => {
     const { headers } = await access(
       '',
       'token: t, as: jane, as-uid: "1", as-groups: [a, b], as-user-extra: { Scopes/x: [y] }',
@@ -191,7 +191,7 @@ describe('a kubeconfig', () => {
     });
   });
 
-  it('goes through a proxy', async () => {
+  it('uses a proxy if proxy-url is set', async () => {
     const proxied = await access(', proxy-url: http://proxy:3128', '');
     expect(proxied).toHaveProperty('agent');
     expect(await access('', '')).not.toHaveProperty('agent');
@@ -205,14 +205,14 @@ describe('the server of a kubeconfig', () => {
     ['localhost:8080', 'http://localhost:8080', undefined],
     ['10.0.0.1:6443', 'http://10.0.0.1:6443', undefined],
     ['"[fd00::1]:6443"', 'http://[fd00::1]:6443', undefined],
-  ])('%s is %s, and gets %s', async (written, server, authorization) => {
+  ])('%s is normalized to %s, with authorization %s', async (written, server, authorization) => {
     const credentials = await accessBy(kubeconfigFor(written));
     expect(credentials.server).toBe(server);
     expect(await credentials.authorization(false)).toBe(authorization);
     expect(credentials.headers).toEqual({ 'impersonate-user': 'joe' });
   });
 
-  it.each(['ftp://10.0.0.1', '10.0.0.1:6443/k8s', 'https://'])('is not %s', async (written) => {
+  it.each(['ftp://10.0.0.1', '10.0.0.1:6443/k8s', 'https://'])('is rejected if it is %s', async (written) => {
     await expect(accessBy(kubeconfigFor(written))).rejects.toThrow(
       /is not an http or https address/,
     );
@@ -223,7 +223,7 @@ describe('the server of a kubeconfig', () => {
     'tokenFile: /missing',
     'username: jane, password: secret',
     'exec: { command: /missing }',
-  ])('gets nothing of { %s } without TLS, but whom to impersonate', async (user) => {
+  ])('gets impersonation headers but no credentials from { %s } over plain HTTP', async (user) => {
     const credentials = await accessBy(kubeconfigFor('http://10.0.0.1', user));
     expect(await credentials.authorization(false)).toBeUndefined();
     expect(credentials.headers).toEqual({ 'impersonate-user': 'joe' });
@@ -236,7 +236,7 @@ describe('the server of a kubeconfig', () => {
   }
 });
 
-it('several kubeconfigs are merged, and of two entries of one name the first counts', () => {
+it('several kubeconfigs are merged, and the first entry with a given name wins', () => {
   const one = files.write(
     'one',
     `{ contexts: [{ name: a, context: { cluster: c, user: u } }],
@@ -256,7 +256,7 @@ it('several kubeconfigs are merged, and of two entries of one name the first cou
   });
 });
 
-describe('what is wrong with a kubeconfig is told in one line, without its contents', () => {
+describe('an invalid kubeconfig', () => {
   it.each([
     ['a: [', /is not YAML: .* in line \d+$/],
     ['- a', /is not a kubeconfig/],
@@ -270,7 +270,7 @@ describe('what is wrong with a kubeconfig is told in one line, without its conte
       '{ current-context: a, contexts: [{ name: a, context: {} }] }',
       /context a has no cluster with a server/,
     ],
-  ])('%s', async (yaml, message) => {
+  ])('fails with a specific message: %s', async (yaml, message) => {
     await expect(accessBy(yaml)).rejects.toEqual(failure('CONFIGURATION', message));
   });
 
@@ -279,11 +279,11 @@ describe('what is wrong with a kubeconfig is told in one line, without its conte
     ['', 'client-certificate: missing.crt'],
     ['', 'tokenFile: missing'],
     [', certificate-authority-data: DATA+OMITTED', ''],
-  ])('cluster { %s } user { %s }', async (cluster, user) => {
+  ])('fails with CONFIGURATION for cluster { %s } and user { %s }', async (cluster, user) => {
     await expect(access(cluster, user)).rejects.toMatchObject({ code: 'CONFIGURATION' });
   });
 
-  it('no file at all', () => {
+  it('suggests leasehold dev if the file is missing', () => {
     expect(() => readKubeconfig(undefined, undefined)).toThrow(
       /~\/\.kube\/config: there is no .*'npx leasehold dev'/,
     );

@@ -11,10 +11,10 @@ import { VirtualStream } from '../../../src/testing/virtual/stream.ts';
 import { done, notFound, unknown } from '../sim/world/answers.ts';
 import { Served } from './api-server-served.ts';
 
-/** The requests of a client, noted on their way to the embedded API server. */
+/** Records the requests of a client, and passes them to the embedded API server. */
 class Noted implements Requests {
   readonly all: string[] = [];
-  /** What becomes of the next requests, in their order, in place of what the server answers. */
+  /** Stubs for the next requests, in order. A stub that returns undefined lets the request through. */
   readonly instead: (() => Promise<Outcome<WatchStream>> | undefined)[] = [];
   readonly #requests: DirectRequests;
 
@@ -66,12 +66,12 @@ function viewOf(name: string, api = leaseApi(noted, 'default', 5_000)): LeaseVie
 const missing = () => Promise.resolve(notFound('a'));
 const reset = () => Promise.resolve(unknown('read ECONNRESET'));
 
-describe('the way in which a watch begins', () => {
+describe('the watch mode', () => {
   it.each([
     ['no-watch-list', ['watch list', 'watch bookmarks', 'GET']],
     ['no-watch-progress', ['watch list', 'watch bookmarks', 'GET', 'watch plain', 'GET']],
   ] as const)(
-    'is one that the server knows (%s), and no other is tried for a while',
+    'falls back to one that the server supports (%s), and is remembered for ten minutes',
     async (dialect, first) => {
       served.create('a');
       served.handler.watchDialect = dialect;
@@ -86,7 +86,7 @@ describe('the way in which a watch begins', () => {
       await served.time.advance(0);
       expect(next.synced).toBe(true);
       expect(noted.all).toEqual([...first, ...first.slice(-2)]);
-      // Upgraded in the meantime.
+      // The server has been upgraded in the meantime.
       served.handler.watchDialect = 'full';
       await served.time.advance(600_000);
       const last = viewOf('a', api);
@@ -108,8 +108,8 @@ describe('the way in which a watch begins', () => {
   });
 });
 
-describe('a watch that is behind', () => {
-  /** The next watch without a list tells what the test passes to the returned function. */
+describe('a lagging watch', () => {
+  /** Stubs the next fallback watch. Returns a function that sends an event on it. */
   function watchByHand(): (type: string, version: number) => void {
     served.handler.watchDialect = 'no-watch-list';
     const old = new VirtualStream(() => undefined);
@@ -123,12 +123,12 @@ describe('a watch that is behind', () => {
     };
   }
 
-  it('is not believed where it shows a Lease that a read has not found', async () => {
+  it('is ignored if it shows a Lease that a read did not find', async () => {
     served.create('a');
     served.handler.watchDialect = 'no-watch-list';
     const seen: boolean[] = [];
     view.subscribe(() => seen.push(view.state()?.lease !== undefined));
-    // The server's cache has not heard of the deletion yet.
+    // The server's watch cache has not seen the deletion yet.
     noted.instead.push(
       () => undefined,
       () => undefined,
@@ -138,13 +138,13 @@ describe('a watch that is behind', () => {
     view.startWatch();
     await served.time.advance(100);
     expect(seen).toEqual([false]);
-    // It was made again since.
+    // The Lease has been created again since.
     served.patch('a', { metadata: { labels: { x: 'y' } } });
     await served.time.advance(100);
     expect(seen).toEqual([false, true]);
   });
 
-  it('that tells of hundreds of old events at once is checked by a read or two', async () => {
+  it('verifies a burst of hundreds of stale events with only two reads', async () => {
     const tell = watchByHand();
     view.startWatch();
     await served.time.advance(100);
@@ -154,7 +154,7 @@ describe('a watch that is behind', () => {
     expect(noted.all).toEqual(['GET', 'GET']);
   });
 
-  it('is not believed either when it has told of a deletion before', async () => {
+  it('is still ignored after it has delivered a deletion', async () => {
     const tell = watchByHand();
     noted.instead.push(missing, missing);
     const seen: boolean[] = [];
@@ -168,7 +168,7 @@ describe('a watch that is behind', () => {
     expect(seen).not.toContain(true);
   });
 
-  it('is heard first by a process that stood still, before it reads', () => {
+  it('does not trigger polling after a process pause if its event is already waiting', () => {
     let due = (): void => undefined;
     let reads = 0;
     const clock = {
@@ -184,7 +184,7 @@ describe('a watch that is behind', () => {
       return new Promise(() => undefined);
     });
     standIn.owed(true);
-    // Late: timers come before what has arrived.
+    // After a pause, overdue timers run before pending I/O.
     due();
     standIn.settled();
     due();
@@ -198,7 +198,7 @@ it.each([
   ['no-watch-list', 1, 0],
   ['no-watch-list', 9, 3],
 ] as const)(
-  'a missing Lease is read only while its watch is silent (%s, %i silent connections)',
+  'a missing Lease is polled only while its watch is unresponsive (%s, %i silent connections)',
   async (dialect, silent, reads) => {
     served.handler.watchDialect = dialect;
     const open = noted.openWatch.bind(noted);
@@ -223,7 +223,7 @@ it.each([
   ['full', 0, 100_000],
   ['no-watch-progress', 3, 420_000],
 ] as const)(
-  'a dead connection is replaced within minutes, which is no trouble (%s)',
+  'a dead watch connection is replaced within minutes, without reporting a failure (%s)',
   async (dialect, after, most) => {
     served.create('a');
     served.handler.watchDialect = dialect;

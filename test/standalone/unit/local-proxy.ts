@@ -10,22 +10,22 @@ import type { Duplex } from 'node:stream';
 import type { KeyPair } from '../../../harness/cluster/certificates.ts';
 import { listening } from './local-server.ts';
 
-/** A proxy on this machine until the test is over. It takes every name and address for this machine. */
+/** A local proxy that stops when the test ends. It routes every hostname and address to localhost. */
 export interface LocalProxy {
   readonly port: number;
-  /** The servers that it was asked for, such as `api.example:6443`. */
+  /** The targets that clients requested, such as `api.example:6443`. */
   readonly asked: string[];
-  /** The credentials that it was given. */
+  /** The credentials that clients sent. */
   readonly credentials: string[];
-  /** Ends all tunnels. */
+  /** Closes all tunnels. */
   cut(): void;
 }
 
 /**
- * Answers `CONNECT`.
+ * Starts a proxy that handles `CONNECT`.
  *
- * @param options.certificate - makes it an https proxy
- * @param options.status - what it answers
+ * @param options.certificate - makes it an HTTPS proxy
+ * @param options.status - the response status, or `none` to never respond
  */
 export async function httpProxy({
   certificate,
@@ -49,7 +49,7 @@ export async function httpProxy({
   });
 }
 
-/** Speaks SOCKS 5, with or without a password. */
+/** Starts a SOCKS 5 proxy that accepts clients with or without a password. */
 export async function socksProxy(): Promise<LocalProxy> {
   const server = createServer();
   return started(server, (proxy) => {
@@ -73,7 +73,7 @@ async function serveSocks(client: Socket, proxy: LocalProxy): Promise<void> {
   const request = await next();
   const end = request.length - 2;
   const address = request.subarray(4, end);
-  // By name, or by the 4 bytes of an IPv4 address.
+  // The target is a hostname, or the 4 bytes of an IPv4 address.
   const host = request.readUInt8(3) === 3 ? address.toString('utf8', 1) : [...address].join('.');
   const port = request.readUInt16BE(end);
   proxy.asked.push(`${host}:${String(port)}`);

@@ -10,7 +10,7 @@ import { Transport } from '../../../src/kube/transport/transport.ts';
 
 export type TestFiles = ReturnType<typeof filesForTest>;
 
-/** The files of a new directory, until the test is over. */
+/** Creates a temporary directory that is deleted when the test ends. */
 export function filesForTest() {
   const directory = mkdtempSync(join(tmpdir(), 'leasehold-test-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
@@ -18,7 +18,7 @@ export function filesForTest() {
   return {
     path,
     read: (name: string): string => readFileSync(path(name), 'utf8'),
-    /** Returns its path. */
+    /** Writes a file and returns its path. */
     write(name: string, text: string | Buffer): string {
       writeFileSync(path(name), text);
       return path(name);
@@ -26,12 +26,12 @@ export function filesForTest() {
   };
 }
 
-/** Has the server listen on this machine until the test is over; resolves with its port. */
+/** Makes the server listen on localhost until the test ends. Resolves with its port. */
 export async function listen(server: Server): Promise<number> {
   return (await listening(server)).port;
 }
 
-/** The same, with its open connections. */
+/** Like {@link listen}, but also returns the open connections. */
 export async function listening(server: Server) {
   const sockets = new Set<Socket>();
   server.on('connection', (socket) => {
@@ -48,16 +48,16 @@ export async function listening(server: Server) {
   return { port: (server.address() as AddressInfo).port, sockets };
 }
 
-/** Without a port it is to one where nobody listens. */
+/** Returns access to a local server. Nothing listens on the default port. */
 export function accessTo(port = 1, settings: Partial<ClusterAccess> = {}): ClusterAccess {
   const server = `http://127.0.0.1:${String(port)}`;
   const whole = { server, namespace: 'default', source: 'a test', tls: {} };
-  // Settings may change: getters stay getters.
+  // Copy property descriptors, so that getters keep working for settings that change.
   const changing = Object.getOwnPropertyDescriptors(settings);
   return Object.defineProperties({ ...whole, authorization: () => undefined }, changing);
 }
 
-/** Closed when the test is over. */
+/** Creates a transport that is closed when the test ends. */
 export function transportTo(
   port?: number,
   settings?: Partial<ClusterAccess>,

@@ -45,8 +45,8 @@ async function connected(access: ClusterAccess, end = signal): Promise<Duplex> {
   return outcome.body;
 }
 
-describe('a port of a Pod, through the API server', () => {
-  it('gets and sends all bytes, wherever they are cut', async () => {
+describe('a port-forward connection', () => {
+  it('transfers all bytes in both directions, regardless of chunking', async () => {
     const { access } = await start((socket) => socket.pipe(socket));
     const stream = await connected(access);
     const sent = randomBytes(100_000);
@@ -59,14 +59,14 @@ describe('a port of a Pod, through the API server', () => {
     expect(Buffer.concat(received).equals(sent)).toBe(true);
   });
 
-  it('ends when the Pod ends the connection, after its last byte', async () => {
+  it('delivers all bytes and then ends when the Pod closes it', async () => {
     const sent = randomBytes(50_000);
     const { access, forwarding } = await start((socket) => socket.end(sent));
     expect((await buffer(await connected(access))).equals(sent)).toBe(true);
     await expect.poll(() => forwarding.open).toBe(0);
   });
 
-  it('is closed by either side', async () => {
+  it('can be closed by either side', async () => {
     const { access, forwarding } = await start(() => undefined);
     const over = new AbortController();
     const [first, second, third] = [
@@ -84,7 +84,7 @@ describe('a port of a Pod, through the API server', () => {
     await once(cut, 'close');
   });
 
-  it('fails with the words of the kubelet if nobody listens there', async () => {
+  it("fails with the kubelet's message if nothing listens on the port", async () => {
     const { access, forwarding } = await start(() => undefined);
     forwarding.ports.clear();
     await expect(buffer(await connected(access))).rejects.toThrow(
@@ -92,7 +92,7 @@ describe('a port of a Pod, through the API server', () => {
     );
   });
 
-  it('fails with these words also if it is written to meanwhile', async () => {
+  it("fails with the kubelet's message even during writes", async () => {
     const { access, forwarding } = await start(() => undefined);
     forwarding.ports.clear();
     const stream = await connected(access);
@@ -103,7 +103,7 @@ describe('a port of a Pod, through the API server', () => {
     await expect(buffer(stream)).rejects.toThrow('connection refused');
   });
 
-  it.each([403, 404])('is refused by the API server: %d', async (status) => {
+  it.each([403, 404])('reports a rejection by the API server with status %d', async (status) => {
     const { access, forwarding } = await start(() => undefined);
     forwarding.refuse = () => ({ status, message: 'not this one' });
     const outcome = await forwardPort({ access, clock }, POD, signal);
@@ -116,7 +116,7 @@ describe('a port of a Pod, through the API server', () => {
     ]);
   });
 
-  it('is asked for again with new credentials', async () => {
+  it('is retried with new credentials after a 401', async () => {
     const { access, forwarding } = await start((socket) => socket.end('x'));
     forwarding.refuse = ({ headers: { authorization } }) =>
       authorization === 'Bearer new' ? undefined : { status: 401, message: 'Unauthorized' };
@@ -124,10 +124,10 @@ describe('a port of a Pod, through the API server', () => {
     expect(String(await buffer(await connected({ ...access, authorization })))).toBe('x');
   });
 
-  it('needs an answer in time, and one that is a WebSocket', async () => {
+  it('fails on a handshake timeout, a response without an upgrade, or an aborted signal', async () => {
     const silent = await listen(createServer());
     let now = 0;
-    // Each look at it takes four seconds.
+    // Each call of `now` advances this clock by almost four seconds.
     const hasty = { ...clock, now: () => (now += 3_950) };
     const access = accessTo(silent, CREDENTIALS);
     expect(await forwardPort({ access, clock: hasty }, POD, signal)).toMatchObject({
@@ -144,7 +144,7 @@ describe('a port of a Pod, through the API server', () => {
     expect(await forwardPort({ access, clock }, POD, over)).toMatchObject({ kind: 'unknown' });
   });
 
-  it('is reached with a client certificate, through a proxy', async () => {
+  it('works with a client certificate and through a proxy', async () => {
     const { certificate, key } = await createServingCertificate(authority);
     const ca = authority.certificate;
     const server = createHttpsServer({ cert: certificate, key, ca, requestCert: true });

@@ -5,7 +5,7 @@ const denied =
   "leases.coordination.k8s.io \"x\" is forbidden: ValidatingAdmissionPolicy 'leasehold-guard' with binding 'leasehold-guard-namespace' denied request: ";
 
 describe('the principal', () => {
-  test('of a Pod is known, of others it is learnt from a refusal, once', () => {
+  test('is known for a Pod, and otherwise learned once from a rejection by the guard', () => {
     expect(new Principal('1-2').value).toBe('pod:1-2');
     const principal = new Principal();
     expect(principal.value).toBeUndefined();
@@ -16,21 +16,21 @@ describe('the principal', () => {
   });
 
   test.each(['', 'forbidden: must be user:x', `${denied}leasehold-guard/clock: pod:1`])(
-    'is not learnt from %j',
+    'is not learned from the message %j',
     (message) => {
       expect(new Principal().learn(message)).toBe(false);
     },
   );
 });
 
-test('only refusals by the clock, or by a session that lives, pass with time', () => {
+test('only the guard rejections held and settle are temporary', () => {
   expect(guardSaysWait(`${denied}leasehold-guard/held: held by x`)).toBe(true);
   expect(guardSaysWait(`${denied}leasehold-guard/settle: the session x`)).toBe(true);
   expect(guardSaysWait(`${denied}leasehold-guard/principal: x`)).toBe(false);
   expect(guardSaysWait('leases is forbidden: User "x" cannot update')).toBe(false);
 });
 
-test('a deletion for the dead is asked to be an emptied record first', () => {
+test('recognizes the guard rejection that requires emptying a record before deleting it', () => {
   expect(guardSaysEmpty(`${denied}leasehold-guard/delete: held by others`)).toBe(true);
   expect(guardSaysEmpty(`${denied}leasehold-guard/held: held by x`)).toBe(false);
 });

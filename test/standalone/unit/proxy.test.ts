@@ -52,7 +52,7 @@ async function transportOf(cluster: Record<string, unknown>): Promise<Transport>
   return transport;
 }
 
-/** To a host for which the proxy takes this server. */
+/** Creates a transport to a hostname that the proxy routes to this local server. */
 function through(
   proxy: { readonly port: number },
   { port }: { readonly port: number },
@@ -64,7 +64,7 @@ function through(
   });
 }
 
-/** The server `api.example`, and a way to it through this proxy. */
+/** Starts the server `api.example`, and creates a transport to it through this proxy. */
 async function tunnel(starting: Promise<LocalProxy>, how?: Parameters<typeof through>[2]) {
   const [server, proxy] = [await serverNamed('api.example'), await starting];
   return { server, proxy, transport: await through(proxy, server, how) };
@@ -77,8 +77,8 @@ describe.each([
   ['http', () => httpProxy()],
   ['https', async () => httpProxy({ certificate: await createServingCertificate(authority) })],
   ['socks5', () => socksProxy()],
-])('through a proxy that speaks %s', (scheme, start) => {
-  it('locks are handed over, and the proxy resolves the name of the server', async () => {
+])('through a proxy of type %s', (scheme, start) => {
+  it('a lock is handed over, and the proxy resolves the hostname of the server', async () => {
     const watched: string[] = [];
     await using server = await ApiServer.start({
       onServed: ({ url }) => {
@@ -110,7 +110,7 @@ describe.each([
     await expect.poll(() => watched.length).toBeGreaterThan(0);
   });
 
-  it.each(['api.example', '10.1.2.3'])('the certificate has to be for %s', async (host) => {
+  it.each(['api.example', '10.1.2.3'])('the server certificate must be valid for %s', async (host) => {
     const [right, wrong] = [await serverNamed(host), await serverNamed('localhost')];
     const proxy = await start();
     const send = async (server: NamedServer): Promise<unknown> =>
@@ -120,7 +120,7 @@ describe.each([
     expect(wrong.paths).toEqual([]);
   });
 
-  it('a watch goes on after a long silence', async () => {
+  it('an idle watch survives socket timeouts', async () => {
     const limits = vi.spyOn(Socket.prototype, 'setTimeout');
     const { server, transport } = await tunnel(start(), { scheme });
     const watch = await openWatch(transport);
@@ -129,14 +129,14 @@ describe.each([
         if (bytes.includes('event')) resolve(bytes.toString());
       }, reject);
     });
-    // The time is over for every socket that has a limit.
+    // Fire the timeout of every socket that has one.
     for (const socket of limits.mock.contexts as Socket[])
       if (socket.timeout) socket.emit('timeout');
     server.watches[0]?.write('event');
     expect(await read).toContain('event');
   });
 
-  it('a watch ends with its tunnel, and requests go on', async () => {
+  it('a watch fails when its tunnel is closed, and later requests succeed', async () => {
     const { proxy, transport } = await tunnel(start(), { scheme });
     const watch = await openWatch(transport);
     expect(await transport.request(version)).toMatchObject({ kind: 'done' });
@@ -149,7 +149,7 @@ describe.each([
     await openWatch(transport);
   });
 
-  it('gets the credentials in its address', async () => {
+  it('the credentials in the proxy URL are sent to the proxy', async () => {
     const { proxy, transport } = await tunnel(start(), { scheme, login: 'jane:p%40ss%@' });
     expect(await transport.request(version)).toMatchObject({ kind: 'done' });
     const basic = `Basic ${Buffer.from('jane:p@ss%').toString('base64')}`;
@@ -164,7 +164,7 @@ describe.each([
 });
 
 describe('a proxy', () => {
-  it('is asked for an IPv6 address in brackets', async () => {
+  it('receives an IPv6 target in brackets', async () => {
     const server = await serverNamed('fd00::1');
     const proxy = await httpProxy();
     const transport = await through(proxy, server, { host: '[fd00::1]' });
@@ -172,7 +172,7 @@ describe('a proxy', () => {
     expect(proxy.asked).toEqual([`[fd00::1]:${String(server.port)}`]);
   });
 
-  it('that refuses is named without its password, and nothing was sent', async () => {
+  it('that rejects the tunnel is named in the error without its password, and the write counts as unsent', async () => {
     const proxy = await httpProxy({ status: 407 });
     const transport = await through(proxy, { port: 443 }, { login: 'jane:secret@' });
     const outcome = await transport.request(write);
@@ -183,7 +183,7 @@ describe('a proxy', () => {
     expect(message).not.toContain('secret');
   });
 
-  it('that does not answer is named, and does not outlive the client', async () => {
+  it('that does not respond is named in the error, and its connection closes with the transport', async () => {
     const proxy = await httpProxy({ status: 'none' });
     const limits = vi.spyOn(Socket.prototype, 'setTimeout');
     const transport = await through(proxy, { port: 443 });
@@ -203,7 +203,7 @@ describe('a proxy', () => {
     expect(await second).toMatchObject({ kind: 'unknown', sent: false, error });
   });
 
-  it('that nobody trusts gets nothing', async () => {
+  it('with an untrusted certificate receives no request', async () => {
     const certificate = await createServingCertificate(await createAuthority());
     const proxy = await httpProxy({ certificate });
     const transport = await through(proxy, { port: 443 }, { scheme: 'https' });
@@ -211,7 +211,7 @@ describe('a proxy', () => {
     expect(proxy.asked).toEqual([]);
   });
 
-  it('whose tunnels break costs a read nothing, and leaves a write in doubt', async () => {
+  it('whose tunnel breaks causes a retry for a read, and an unknown outcome for a write', async () => {
     const { server, transport } = await tunnel(httpProxy());
     expect(await transport.request(version)).toMatchObject({ kind: 'done' });
     server.breakNext();
@@ -220,7 +220,7 @@ describe('a proxy', () => {
     expect(await transport.request(write)).toMatchObject({ kind: 'unknown', sent: true });
   });
 
-  it('of the environment counts where the kubeconfig names none', async () => {
+  it('from the environment is used only if the kubeconfig has no proxy-url', async () => {
     const server = await serverNamed('api.example');
     const one = await httpProxy();
     const other = await httpProxy();
@@ -234,7 +234,7 @@ describe('a proxy', () => {
     expect([one.asked, other.asked]).toEqual([[expect.anything()], [expect.anything()]]);
   });
 
-  it('that cannot be one is an error', async () => {
+  it('with an invalid URL fails with CONFIGURATION', async () => {
     const opening = transportOf({ server: 'https://api.example', 'proxy-url': 'proxy:3128' });
     await expect(opening).rejects.toMatchObject({ code: 'CONFIGURATION' });
   });
@@ -259,7 +259,7 @@ it('an http proxy forwards requests to a server without TLS', async () => {
   ]);
 });
 
-it('the dot at the end of a full name is not part of it for TLS', async () => {
+it('the trailing dot of a hostname is omitted from the TLS server name', async () => {
   const { server, proxy, transport } = await tunnel(socksProxy(), {
     scheme: 'socks5',
     host: 'api.example.',

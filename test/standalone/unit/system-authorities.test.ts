@@ -7,7 +7,7 @@ import { filesForTest } from './local-server.ts';
 
 const MAIN = fileURLToPath(new URL('../../../src/cli/main.ts', import.meta.url));
 
-it('trusts the authorities of the operating system if a kubeconfig names none', async () => {
+it('trusts the system CAs if the kubeconfig has no CA', async () => {
   await using server = await ApiServer.start();
   const files = filesForTest();
   const without = server.kubeconfig().replace('certificate-authority-data', 'unused');

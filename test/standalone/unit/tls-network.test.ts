@@ -6,8 +6,8 @@ import { Lines } from '../../../src/lock-server/server/messages.ts';
 import { tlsNetwork } from '../../../src/lock-server/server/tls-network.ts';
 import { listen } from './local-server.ts';
 
-describe('the connections of lock servers', () => {
-  it('end although the other side keeps its half open', async () => {
+describe('lock server connections', () => {
+  it('close even if the peer keeps its half open', async () => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
     onTestFinished(() => void vi.useRealTimers());
     const accepted: PromiseWithResolvers<void> = Promise.withResolvers();
@@ -18,7 +18,7 @@ describe('the connections of lock servers', () => {
       return { received: () => undefined, closed: () => closed.resolve() };
     });
     const port = Number(listening.address.split(':').at(-1));
-    // The certificate is made by the server that the test has started.
+    // The test's own server has a self-generated certificate.
     const options = { host: '127.0.0.1', port, rejectUnauthorized: false, allowHalfOpen: true };
     const socket = connect(options);
     socket.on('error', () => undefined);
@@ -31,7 +31,7 @@ describe('the connections of lock servers', () => {
     listening.close();
   });
 
-  it('pass on what a client gathers in its order, without waiting for more', async () => {
+  it('deliver batched client writes in order, without waiting for more', async () => {
     const said = ['one\n', 'two\nthree\n', 'fünf\n'];
     let heard = '';
     const all = Promise.withResolvers<string>();
@@ -50,7 +50,7 @@ describe('the connections of lock servers', () => {
   });
 
   it('evict the oldest handshake at the socket limit, and never an established client', async () => {
-    // The handshake timeout of the client cannot end a connection.
+    // Fake timers keep the client's handshake timeout from closing a connection.
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
     onTestFinished(() => void vi.useRealTimers());
     const network = tlsNetwork({ port: 0, host: '127.0.0.1', maxSockets: 2 });
@@ -82,7 +82,7 @@ describe('the connections of lock servers', () => {
     expect(closed).toEqual(['third']);
   });
 
-  it('are read as the same lines wherever they are cut, unless one is too long', () => {
+  it('yield the same lines regardless of chunking, and reject a line that is too long', () => {
     const text = 'one\n\nthree\nfo';
     for (let cut = 0; cut <= text.length; cut += 1) {
       const read = (lines: Lines) =>
@@ -95,14 +95,14 @@ describe('the connections of lock servers', () => {
 
   const silent = { received: () => undefined, closed: () => undefined };
 
-  /** Why a connection to this endpoint ends. */
+  /** Connects to this address, and resolves with the reason why the connection closed. */
   function endOf(address: string): Promise<string> {
     return new Promise((closed) => {
       tlsNetwork().dial({ address, key: 'k' }, { ...silent, closed });
     });
   }
 
-  it('that a service mesh cuts, or answers itself, say where to read on', async () => {
+  it('point to the service mesh docs if they are reset or reach the wrong certificate', async () => {
     const cutting = createServer((socket) => socket.once('data', () => socket.destroy()));
     expect(await endOf(`127.0.0.1:${String(await listen(cutting))}`)).toMatch(
       /mesh: see docs\/lock-server\.md#/,

@@ -10,7 +10,7 @@ import { listen, transportTo } from './local-server.ts';
 
 const STANDING = { now: () => 0, wall: () => 0, schedule: () => () => undefined };
 
-it('sends nothing whose turn comes so late that it would time out on the way', async () => {
+it('does not send a queued request that has too little of its timeout left', async () => {
   const answers: ServerResponse[] = [];
   const arrived = Promise.withResolvers<undefined>();
   const server = createServer((_, answer) => {
@@ -32,8 +32,8 @@ it('sends nothing whose turn comes so late that it would time out on the way', a
   expect(answers).toHaveLength(MOST_SOCKETS.requests);
 });
 
-it('waits for credentials no longer than for an answer', async () => {
-  // As of a plugin that waits for somebody to type.
+it('an abort ends the wait for credentials, and the request counts as unsent', async () => {
+  // Like a plugin that waits for user input.
   const authorization = () => new Promise<never>(() => undefined);
   const transport = transportTo(undefined, { authorization }, STANDING);
   const giveUp = new AbortController();
@@ -44,15 +44,15 @@ it('waits for credentials no longer than for an answer', async () => {
 });
 
 it.each([
-  ['line', 'Bearer one\ntwo', {}],
-  ['letter', undefined, { 'impersonate-user': '\u0141ukasz' }],
-])('sends nothing with a %s that no header can have', async (_, authorization, headers) => {
+  ['a line break', 'Bearer one\ntwo', {}],
+  ['a character outside Latin-1', undefined, { 'impersonate-user': '\u0141ukasz' }],
+])('does not send a request whose header contains %s', async (_, authorization, headers) => {
   const transport = transportTo(undefined, { headers, authorization: () => authorization });
   const outcome = await transport.request({ method: 'PUT', path: '/leases/x' });
   expect(outcome).toMatchObject({ kind: 'unknown', sent: false });
 });
 
-it('sends nothing with a certificate that cannot be read', async () => {
+it('does not send a request if the client certificate is invalid', async () => {
   const transport = transportTo(undefined, {
     server: 'https://127.0.0.1:1',
     tls: { cert: 'half of a file' },
@@ -63,7 +63,7 @@ it('sends nothing with a certificate that cannot be read', async () => {
   expect(await watch).toMatchObject({ kind: 'unknown' });
 });
 
-it('impersonates whom the credentials that it sends are to impersonate', async () => {
+it('refreshes the impersonation headers together with the credentials', async () => {
   const received: unknown[] = [];
   const server = createServer(({ headers }, answer) => {
     received.push([headers.authorization, headers['impersonate-user']]);
@@ -87,7 +87,7 @@ it('impersonates whom the credentials that it sends are to impersonate', async (
   ]);
 });
 
-it('says that credentials cannot be had, and not that the API server is silent', () => {
+it('reports a credential failure as such, not as an unreachable API server', () => {
   const error = new LeaseholdError('CONFIGURATION', 'exec plugin aws: failed with exit code 1');
   const outcome = { kind: 'unknown', sent: false, error, retryAfter: undefined } as const;
   expect(errorOf(outcome, 'create Lease x').message).toBe(
@@ -95,11 +95,11 @@ it('says that credentials cannot be had, and not that the API server is silent',
   );
 });
 
-it('sends no write again whose connection broke, and a read once', async () => {
+it('after a reset of a reused connection, retries a read once but never a write', async () => {
   const requests: string[] = [];
   const server = createServer((request, answer) => {
     requests.push(request.method ?? '');
-    // The second one on a connection meets one that has just been closed.
+    // Reset each connection on its second request, as if it had just been closed as idle.
     if (requests.length % 2 === 0) request.socket.destroy();
     else answer.writeHead(200).end('{}');
   });
@@ -114,7 +114,7 @@ it('sends no write again whose connection broke, and a read once', async () => {
   expect(requests).toEqual(['GET', 'POST', 'GET', 'GET', 'GET']);
 });
 
-it('asks for other credentials when a gateway refuses a read, and sends no write again', async () => {
+it('after a 401 from a gateway, retries a read with new credentials but not a write', async () => {
   const requests: string[] = [];
   const server = createServer(({ method = '', headers: { authorization = '' } }, answer) => {
     requests.push(`${method} ${authorization}`);
@@ -131,7 +131,7 @@ it('asks for other credentials when a gateway refuses a read, and sends no write
   expect(requests).toEqual(['POST old', 'GET old', 'GET new']);
 });
 
-it('a read gets through if all idle connections were cut', async () => {
+it('a read succeeds even if all idle connections are dead', async () => {
   const answers: ServerResponse[] = [];
   const isFull = Promise.withResolvers<undefined>();
   const cut = new Set<Socket>();
@@ -157,7 +157,7 @@ it('a read gets through if all idle connections were cut', async () => {
   expect(await read()).toMatchObject({ kind: 'done' });
 });
 
-it('asks below the path of the server, as of Rancher', async () => {
+it('keeps the path prefix of the server URL, as Rancher requires', async () => {
   const asked: (string | undefined)[] = [];
   const server = createServer(({ url }, answer) => {
     asked.push(url?.replace(/timeout=\d+ms/, 'timeout'));
@@ -174,7 +174,7 @@ it('asks below the path of the server, as of Rancher', async () => {
   ]);
 });
 
-it('tells of the warnings of an API server, for requests and watches', async () => {
+it('reports the warnings of the API server, for requests and watches', async () => {
   const server = createServer((_, answer) => {
     answer.setHeader('warning', [
       '299 - "v1beta1 Lease is deprecated"',
@@ -182,7 +182,7 @@ it('tells of the warnings of an API server, for requests and watches', async () 
         '299 - "says \\"no\\", by C:\\\\ and ü" "Mon, 21 Dec 2026 06:00:00 GMT"',
       ).toString('latin1'),
     ]);
-    // After a text, Node would write the headers as UTF-8.
+    // With a string body, Node would write the headers as UTF-8.
     answer.end(Buffer.from('{}'));
   });
   const transport = transportTo(await listen(server), {}, STANDING);

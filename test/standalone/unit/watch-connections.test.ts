@@ -8,7 +8,9 @@ import { FIRST_EVENT, openWatch, startServer } from './named-server.ts';
 
 const authority = await createAuthority();
 
-/** A client of a server with so many streams on a connection of HTTP/2; see {@link startServer}. */
+/**
+ * Starts a server that allows `streams` streams per HTTP/2 connection, and a client for it; see {@link startServer}.
+ */
 async function serve(
   streams?: number,
   authorization: ClusterAccess['authorization'] = () => 'Bearer token',
@@ -32,7 +34,7 @@ function openMany(transport: Transport, count: number): Promise<WatchStream[]> {
   return Promise.all(Array.from({ length: count }, () => openWatch(transport)));
 }
 
-/** Each has to tell of its first event. */
+/** Asserts that every watch delivers its first event. */
 async function expectEvents(streams: readonly WatchStream[]): Promise<void> {
   const first = (stream: WatchStream): Promise<string> =>
     new Promise((resolve, reject) => {
@@ -42,20 +44,20 @@ async function expectEvents(streams: readonly WatchStream[]): Promise<void> {
 }
 
 describe('many watches', () => {
-  it('share connections past the first few', async () => {
+  it('share a connection after the first 16', async () => {
     const { transport, sockets } = await serve();
     await expectEvents(await openMany(transport, 60));
     expect(sockets.size).toBe(17);
   });
 
-  it('that come together open no more on a connection than the server allows', async () => {
+  it("respect the server's stream limit when they are opened concurrently", async () => {
     const { transport, sockets } = await serve(10);
     await openMany(transport, 16);
     await expectEvents(await openMany(transport, 44));
     expect(sockets.size).toBe(16 + 5);
   });
 
-  it('take other connections once the settings of TLS have changed, and go on over the old ones', async () => {
+  it('use a new connection after a TLS change, while existing watches continue', async () => {
     const { transport, sockets, renewTls } = await serve();
     const before = await openMany(transport, 17);
     renewTls();
@@ -64,7 +66,7 @@ describe('many watches', () => {
     await expectEvents([...before, after]);
   });
 
-  it('have a connection each where the server does not speak HTTP/2', async () => {
+  it('get one connection each if the server does not support HTTP/2', async () => {
     const { transport, sockets } = await serve(0);
     await expectEvents(await openMany(transport, 20));
     expect(sockets.size).toBe(20);
@@ -80,7 +82,7 @@ describe('many watches', () => {
     await expectEvents(await openMany(transport, 30));
   });
 
-  it('free their place when closed', async () => {
+  it('free their connection or stream slot when closed', async () => {
     const { transport, sockets } = await serve(14);
     const fill = async (): Promise<WatchStream[]> => [
       ...(await openMany(transport, 16)),
@@ -93,7 +95,7 @@ describe('many watches', () => {
     expect(sockets.size).toBe(16 + 1);
   });
 
-  it('tell of a refusal, over either protocol', async () => {
+  it('report a rejection over both HTTP/1.1 and HTTP/2', async () => {
     const { transport } = await serve();
     const { signal } = new AbortController();
     for (let count = 0; count < 18; count += 1) {
@@ -113,9 +115,9 @@ describe('many watches', () => {
   });
 
   it.each([
-    ['at first', false, 'unknown'],
-    ['after a refusal', true, 'refused'],
-  ])('do not wait for credentials that never come, %s', async (_, when, kind) => {
+    ['before the request', false, 'unknown'],
+    ['after a 401', true, 'refused'],
+  ])('stop waiting for credentials when aborted, %s', async (_, when, kind) => {
     const asked = Promise.withResolvers<undefined>();
     const { transport } = await serve(undefined, (refused) => {
       if (refused !== when) return 'Bearer old';
