@@ -70,16 +70,15 @@ export function addSidecarCommand(program: Command): void {
 }
 
 /**
- * A sidecar runs in each Pod and mostly waits, so little memory matters more than speed. Of V8's two optimizing compilers it
- * has only the quick one, Maglev. Without that, each lock takes about 1.5 times the processor time.
+ * Keeps V8's heap small. A sidecar runs in every Pod and is mostly idle, so memory matters more than speed. Without this
+ * flag, a busy sidecar uses twice the memory; `docs/decisions.md` has the measurement.
  */
-function useLittleMemory(): void {
-  const { setFlagsFromString } = process.getBuiltinModule('node:v8');
-  for (const flag of ['--optimize-for-size', '--no-opt']) setFlagsFromString(flag);
+function optimizeForSize(): void {
+  process.getBuiltinModule('node:v8').setFlagsFromString('--optimize-for-size');
 }
 
 async function runSidecar(flags: SidecarFlags): Promise<number> {
-  useLittleMemory();
+  optimizeForSize();
   const port = sidecarPort(flags.port, process.env);
   ttlSeconds(flags.ttl, '--ttl');
   const signals = new SignalHandling();
