@@ -146,7 +146,7 @@ async function observerOf(options: Pick<ConnectOptions, 'logger' | 'onEvent'>): 
   const telemetry = await openTelemetry(VERSION);
   if (telemetry) observers.push(telemetry);
   return fanOut(observers, (error, event) => {
-    const message = `an observer of leasehold failed on event ${event.type}; it is told of further events, its further failures are not`;
+    const message = `an observer of leasehold failed on event ${event.type}; it still receives events, but further failures are not reported`;
     if (logger) logger.error({ err: error }, message);
     else process.emitWarning(message, { detail: textOf(error) });
   });

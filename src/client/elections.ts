@@ -100,7 +100,7 @@ function comparable(settings: ElectionSettings) {
 
 function differs(name: string, options: readonly string[]): LeaseholdError {
   return invalid(
-    `this client has election ${name} already, with another ${options.join(', ')}: give its options in one place, before it stands, and none elsewhere`,
+    `this client already has election ${name} with another ${options.join(', ')}: set its options in only one place, before it campaigns`,
   );
 }
 

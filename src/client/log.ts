@@ -23,7 +23,7 @@ const LINES = {
   debug: {
     'session-started': (event) => `session ${event.session} started`,
     'session-ended': (event) =>
-      `session ${event.session} ended${event.deleted ? '' : ', its Lease is left blank'}`,
+      `session ${event.session} ended${event.deleted ? '' : ', its revoked Lease remains'}`,
     waiting: (event) => `waiting for lock ${event.lock} behind ${String(event.position)}`,
     acquired: (event) => `acquired lock ${event.lock}`,
     granted: (event) => `granted lock ${event.lock} to ${event.to}`,
@@ -43,7 +43,7 @@ const LINES = {
     'release-requested': (event) =>
       `asked to release lock ${event.lock}${event.reason === '' ? '' : `: ${event.reason}`}`,
     doubt: (event) => `it is unknown whether the ${event.request} of lock ${event.lock} was done`,
-    void: (event) => `attempt ${event.attempt} was declared void: ${event.why}`,
+    void: (event) => `attempt ${event.attempt} was abandoned: ${event.why}`,
     challenge: (event) =>
       `asked session ${event.session} whether it knows that it holds lock ${event.lock}`,
     'server-answers': (event) => `lock server ${event.server} answers`,
@@ -76,7 +76,7 @@ const LINES = {
     'close-waits': (event) =>
       `close() has waited for ${seconds(event.waitedMs)} for work that ignores its signal: ${event.work.join(', ')}`,
     expired: (event) =>
-      `released lock ${event.lock} after ${seconds(event.heldMs)}, as atMost allows no more; its work may go on`,
+      `released lock ${event.lock} after ${seconds(event.heldMs)}, because atMost was reached; its work may still be running`,
     deadlock: (event) => `a deadlock: ${event.cycle}`,
     'queue-full': (event) =>
       `the queue of lock ${event.lock} is full (${String(event.waiting)} wait)`,

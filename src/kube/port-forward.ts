@@ -92,7 +92,9 @@ async function refusal(response: IncomingMessage): Promise<Outcome<Duplex>> {
   const bytes = await readBody(response);
   if (isError(bytes)) return unanswered(bytes);
   const outcome = readAnswer<Duplex>(response.statusCode ?? 0, response.headers, bytes);
-  return outcome.kind === 'done' ? unanswered(new Error('the answer is no WebSocket')) : outcome;
+  return outcome.kind === 'done'
+    ? unanswered(new Error('the response is not a WebSocket upgrade'))
+    : outcome;
 }
 
 /** Wraps the WebSocket in a byte stream to and from the port. */

@@ -82,7 +82,7 @@ function refusal(refused: Refused, action: string, permission: string): Leasehol
   if (guardRefuses(refused.message)) {
     return new LeaseholdError(
       'FORBIDDEN',
-      `cannot ${action}: the guard of the namespace refuses (${answer}); the message says which rule, docs/guard.md what it asks for`,
+      `cannot ${action}: the guard of the namespace refuses (${answer}); the message names the rule, and docs/guard.md explains it`,
     );
   }
   const rule = `bind a Role with ${permission}`;

@@ -8,17 +8,17 @@ export function isObject(value: unknown): value is Json {
 
 export function objectOf(value: unknown): Json {
   if (isObject(value)) return value;
-  throw new TypeError('it is no object');
+  throw new TypeError('it is not an object');
 }
 
 export function text(value: unknown): string {
   if (typeof value === 'string' && value !== '') return value;
-  throw new TypeError('it is no text');
+  throw new TypeError('it is not a non-empty string');
 }
 
 export function whole(value: unknown): number {
   if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0) return value;
-  throw new TypeError('it is no whole number');
+  throw new TypeError('it is not a non-negative integer');
 }
 
 /** Without an offset, each process would use its own time zone. */
@@ -28,7 +28,7 @@ const RFC_3339 = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/i;
 export function moment(value: unknown): number {
   const time = RFC_3339.test(text(value)) ? Date.parse(text(value)) : Number.NaN;
   if (!Number.isNaN(time)) return time;
-  throw new TypeError('it is no moment');
+  throw new TypeError('it is not an RFC 3339 time');
 }
 
 export function optional<T>(value: unknown, read: (value: unknown) => T): T | undefined {

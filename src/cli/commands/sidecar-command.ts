@@ -17,23 +17,23 @@ interface SidecarFlags extends ConnectionFlags {
 }
 
 const MANUAL = `
-Runs beside programs in any language, in their Pod or on your machine, and holds
-locks for them. They ask it over HTTP, at localhost only:
+Holds locks on behalf of programs in any language. Run it in their Pod or on
+your machine. It serves an HTTP API on localhost only:
 
-  id=$RANDOM$RANDOM                                      # another one each time
+  id=$RANDOM$RANDOM                                      # a new id each time
   curl -X POST   "localhost:7117/locks/invoices?id=$id"  # waits for the lock
   curl -X PUT    "localhost:7117/locks/invoices/$id"     # renews it
   curl -X DELETE "localhost:7117/locks/invoices/$id"     # releases it
 
-Each answer says for how long the lock is held. A program that does not renew it
-in time loses it. Elections and scheduled jobs work the same way, at /elections
-and /jobs. GET /openapi.json describes all requests.
+Each response states how long the lock is held. A program that does not renew
+the lock in time loses it. Elections and scheduled jobs work the same way, at
+/elections and /jobs. GET /openapi.json describes all requests.
 
 Pods with hostNetwork share localhost: see 'leasehold probe --help'.
 
-Runs until INT or TERM. Then it takes no new locks, and ends when programs have
-released theirs, or do not rely on them any more: after the ttl at the latest,
-plus the lockDelay of a lock that was left behind.
+Runs until SIGINT or SIGTERM. It then acquires no new locks, and exits once all
+locks are released or have expired: after the TTL at the latest, plus the
+lockDelay of any lock that was not released.
 
 Examples
   leasehold sidecar
@@ -57,11 +57,7 @@ export function addSidecarCommand(program: Command): void {
       '--port <number>',
       'port at localhost; 0 for any free port (default: LEASEHOLD_SIDECAR_PORT, or 7117)',
     )
-    .option(
-      '--ttl <duration>',
-      'how long locks stay taken if the sidecar dies: 2s to 3600s',
-      '15s',
-    );
+    .option('--ttl <duration>', 'how long locks stay held if the sidecar dies: 2s to 3600s', '15s');
   addConnectionOptions(command)
     .addHelpText('after', MANUAL + EXIT_CODES)
     .action(async (flags: SidecarFlags) => {

@@ -190,7 +190,7 @@ export class CollectionWatch<Kept> {
     const item: Listable = event.object();
     const { resourceVersion } = item.metadata;
     // Validate the version, because the next watch resumes from it.
-    if (typeof resourceVersion !== 'string') throw new Error('an event does not tell its version');
+    if (typeof resourceVersion !== 'string') throw new Error('an event has no resourceVersion');
     this.#version = resourceVersion;
     if (event.type === 'BOOKMARK') return undefined;
     const kept = this.#keep(item);

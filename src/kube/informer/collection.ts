@@ -102,14 +102,14 @@ export async function versionNow(
 function pageOf(body: unknown) {
   const { metadata, items } = body as { metadata?: unknown; items?: unknown };
   if (!isObject(metadata) || !(items === null || Array.isArray(items))) {
-    throw new Error('what came is no list');
+    throw new Error('the response is not a list');
   }
   const { resourceVersion, continue: next = '' } = metadata;
   if (typeof resourceVersion !== 'string' || typeof next !== 'string') {
-    throw new Error('the list does not tell its version');
+    throw new Error('the list has no valid resourceVersion');
   }
   const listed: readonly unknown[] = items ?? [];
-  if (!listed.every(isListable)) throw new Error('the list contains what is no object');
+  if (!listed.every(isListable)) throw new Error('the list contains an invalid item');
   return { items: listed, resourceVersion, next };
 }
 

@@ -18,7 +18,7 @@ export class WatchEvent {
     if (match) return new WatchEvent(match[1] as WatchEvent['type'], line);
     const type = (JSON.parse(line.toString('utf8')) as { type?: string }).type ?? '';
     if (!['ADDED', 'MODIFIED', 'DELETED', 'BOOKMARK', 'ERROR'].includes(type)) {
-      throw new Error('a line of the watch is no event');
+      throw new Error('a line of the watch is not an event');
     }
     return new WatchEvent(type as WatchEvent['type'], line);
   }

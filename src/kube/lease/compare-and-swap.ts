@@ -205,7 +205,7 @@ function givenUp(failure: Failure, name: string, inDoubt: boolean): LeaseholdErr
     const cause = failure.kind === 'unknown' ? failure.error : undefined;
     return new LeaseholdError(
       'API_UNREACHABLE',
-      `the write of Lease ${name} was sent and never answered: whether it was done is unknown, so look before you try again`,
+      `the write of Lease ${name} was sent but got no response: it may have been applied, so check before you try again`,
       { cause },
     );
   }

@@ -112,7 +112,7 @@ export class Endpoint {
     // Reject invalid characters: a line break would inject another header.
     for (const [name, value] of Object.entries(headers)) {
       if ([value].flat().some((text) => /[^\t\x20-\x7e\x80-\xff]/.test(text))) {
-        throw new Error(`the header ${name} has a character that it cannot have`);
+        throw new Error(`the header ${name} contains an invalid character`);
       }
     }
     this.#headers = headers;

@@ -11,7 +11,7 @@ export function readBody(answer: Readable): Promise<Buffer | Error> {
     answer.on('data', (chunk: Buffer) => {
       chunks.push(chunk);
       size += chunk.length;
-      if (size > MAX_RESPONSE_BYTES) answer.destroy(new Error('the answer is too large'));
+      if (size > MAX_RESPONSE_BYTES) answer.destroy(new Error('the response is too large'));
     });
     answer.on('error', settle);
     answer.on('end', () => {
@@ -20,7 +20,7 @@ export function readBody(answer: Readable): Promise<Buffer | Error> {
     });
     answer.on('close', () => {
       if (answer.readableEnded) return;
-      settle(new Error('the connection was closed during the answer'));
+      settle(new Error('the connection was closed during the response'));
     });
   });
 }

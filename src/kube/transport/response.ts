@@ -56,7 +56,7 @@ export function readAnswer<T>(status: number, headers: ResponseHeaders, bytes: B
   }
   let what = isStatus
     ? (messageOf(answer) ?? 'without a message')
-    : `an answer that is not of a Kubernetes API server: ${bytes.toString('utf8', 0, 100).trim()}`;
+    : `a response that is not from a Kubernetes API server: ${bytes.toString('utf8', 0, 100).trim()}`;
   if (isRedirect(status)) what = `a redirect ${redirectTarget(headers)}`;
   return {
     kind: 'unknown',

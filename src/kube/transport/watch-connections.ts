@@ -159,5 +159,7 @@ async function refusal({ status, headers, body }: Begun): Promise<Outcome<WatchS
   if (isError(bytes)) return unanswered(bytes);
   const outcome = readAnswer<WatchStream>(status, headers, bytes);
   // Only a 200 response is a watch.
-  return outcome.kind === 'done' ? { ...unanswered(new Error('no watch')), status } : outcome;
+  return outcome.kind === 'done'
+    ? { ...unanswered(new Error('the response is not a watch')), status }
+    : outcome;
 }

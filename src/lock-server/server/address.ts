@@ -69,7 +69,7 @@ export class Endpoints {
     }
     if (!this.#passedOver.has(id)) {
       this.#passedOver.add(id);
-      const detail = `lock server ${session} is passed over, as it has no valid address (${JSON.stringify(address)}): restart it with an --advertise that applications can reach`;
+      const detail = `lock server ${session} is ignored, because it has no valid address (${JSON.stringify(address)}): restart it with an --advertise that applications can reach`;
       this.#observe({ type: 'unreadable', lease: this.#lease, detail });
     }
     return undefined;

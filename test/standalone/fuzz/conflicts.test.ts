@@ -17,7 +17,10 @@ const wants: [string, Want][] = [
       return () => term.resign();
     },
   ],
-  ['campaigns', (one) => Promise.resolve(() => one.election('election', TIMES).run(() => undefined))],
+  [
+    'campaigns',
+    (one) => Promise.resolve(() => one.election('election', TIMES).run(() => undefined)),
+  ],
   [
     'releases a lock',
     async (one) => {

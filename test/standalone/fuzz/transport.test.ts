@@ -175,10 +175,13 @@ describe('a malformed HTTP response', () => {
     });
   });
 
-  it.each(SCRIPTS.map((one) => [one.name, one] as const))('yields the correct Lease or an API error: %s', async (_, one) => {
-    const { port } = await hostileServer((socket) => play(one, socket));
-    const outcome = await leaseApi(transportTo(port), 'default', DEADLINE_MS).get('lock');
-    if (outcome.kind === 'done') expect(outcome.body).toEqual(LEASE);
-    else expect(errorOf(outcome, 'try').code).toMatch(/^(API_|UNAUTHORIZED|FORBIDDEN)/);
-  });
+  it.each(SCRIPTS.map((one) => [one.name, one] as const))(
+    'yields the correct Lease or an API error: %s',
+    async (_, one) => {
+      const { port } = await hostileServer((socket) => play(one, socket));
+      const outcome = await leaseApi(transportTo(port), 'default', DEADLINE_MS).get('lock');
+      if (outcome.kind === 'done') expect(outcome.body).toEqual(LEASE);
+      else expect(errorOf(outcome, 'try').code).toMatch(/^(API_|UNAUTHORIZED|FORBIDDEN)/);
+    },
+  );
 });

@@ -216,13 +216,16 @@ describe('an unusable exec plugin', () => {
     );
   });
 
-  it.each(['leasehold-none', '/'])('does not leak its arguments in the error for the command %s', async (command) => {
-    const error: unknown = await access({ command, args: ['--client-secret=abc'] }).catch(
-      (thrown: unknown) => thrown,
-    );
-    expect(error).toMatchObject({ code: 'CONFIGURATION' });
-    expect(inspect(error)).not.toContain('abc');
-  });
+  it.each(['leasehold-none', '/'])(
+    'does not leak its arguments in the error for the command %s',
+    async (command) => {
+      const error: unknown = await access({ command, args: ['--client-secret=abc'] }).catch(
+        (thrown: unknown) => thrown,
+      );
+      expect(error).toMatchObject({ code: 'CONFIGURATION' });
+      expect(inspect(error)).not.toContain('abc');
+    },
+  );
 
   it.each([
     [

@@ -39,11 +39,7 @@ describe('the first request of a client', () => {
   it.each([
     ['the connection is refused', unanswered('ECONNREFUSED'), 30],
     ['DNS fails temporarily', unanswered('EAI_AGAIN'), 30],
-    [
-      'the certificate is not yet valid',
-      unanswered('CERT_NOT_YET_VALID'),
-      30,
-    ],
+    ['the certificate is not yet valid', unanswered('CERT_NOT_YET_VALID'), 30],
     ['a proxy has no backend yet', answered(503), 30],
     ['the server is busy', refused(429, '', 'no'), 30],
     ['the token is rejected, for up to 5 s', refused(401, '', 'no'), 5],

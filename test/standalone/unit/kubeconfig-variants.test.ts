@@ -16,10 +16,13 @@ async function read(file: string | Buffer): Promise<Meaning> {
   };
 }
 
-it.each(VARIANTS)('gives the expected settings or error for the kubeconfig variant $name', async ({ file, expected }) => {
-  if (!(expected instanceof RegExp)) {
-    expect(await read(file)).toEqual(expected);
-    return;
-  }
-  await expect(read(file)).rejects.toEqual(failure('CONFIGURATION', expected));
-});
+it.each(VARIANTS)(
+  'gives the expected settings or error for the kubeconfig variant $name',
+  async ({ file, expected }) => {
+    if (!(expected instanceof RegExp)) {
+      expect(await read(file)).toEqual(expected);
+      return;
+    }
+    await expect(read(file)).rejects.toEqual(failure('CONFIGURATION', expected));
+  },
+);

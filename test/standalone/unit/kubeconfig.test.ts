@@ -212,11 +212,14 @@ describe('the server of a kubeconfig', () => {
     expect(credentials.headers).toEqual({ 'impersonate-user': 'joe' });
   });
 
-  it.each(['ftp://10.0.0.1', '10.0.0.1:6443/k8s', 'https://'])('is rejected if it is %s', async (written) => {
-    await expect(accessBy(kubeconfigFor(written))).rejects.toThrow(
-      /is not an http or https address/,
-    );
-  });
+  it.each(['ftp://10.0.0.1', '10.0.0.1:6443/k8s', 'https://'])(
+    'is rejected if it is %s',
+    async (written) => {
+      await expect(accessBy(kubeconfigFor(written))).rejects.toThrow(
+        /is not an http or https address/,
+      );
+    },
+  );
 
   it.each([
     'token: secret',

@@ -138,7 +138,7 @@ describe('a port-forward connection', () => {
     const other = accessTo(plain, CREDENTIALS);
     expect(await forwardPort({ access: other, clock }, POD, signal)).toMatchObject({
       kind: 'unknown',
-      error: { message: 'the answer is no WebSocket' },
+      error: { message: 'the response is not a WebSocket upgrade' },
     });
     const over = AbortSignal.abort();
     expect(await forwardPort({ access, clock }, POD, over)).toMatchObject({ kind: 'unknown' });

@@ -110,15 +110,18 @@ describe.each([
     await expect.poll(() => watched.length).toBeGreaterThan(0);
   });
 
-  it.each(['api.example', '10.1.2.3'])('the server certificate must be valid for %s', async (host) => {
-    const [right, wrong] = [await serverNamed(host), await serverNamed('localhost')];
-    const proxy = await start();
-    const send = async (server: NamedServer): Promise<unknown> =>
-      (await through(proxy, server, { scheme, host })).request(write);
-    expect(await send(right)).toMatchObject({ kind: 'done' });
-    expect(await send(wrong)).toMatchObject({ kind: 'unknown', sent: false });
-    expect(wrong.paths).toEqual([]);
-  });
+  it.each(['api.example', '10.1.2.3'])(
+    'the server certificate must be valid for %s',
+    async (host) => {
+      const [right, wrong] = [await serverNamed(host), await serverNamed('localhost')];
+      const proxy = await start();
+      const send = async (server: NamedServer): Promise<unknown> =>
+        (await through(proxy, server, { scheme, host })).request(write);
+      expect(await send(right)).toMatchObject({ kind: 'done' });
+      expect(await send(wrong)).toMatchObject({ kind: 'unknown', sent: false });
+      expect(wrong.paths).toEqual([]);
+    },
+  );
 
   it('an idle watch survives socket timeouts', async () => {
     const limits = vi.spyOn(Socket.prototype, 'setTimeout');
