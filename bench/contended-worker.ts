@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Lease } from '../src/protocol/lease.ts';
-import { BareClient, BareSocket, handover, lockLease, queued } from './bare.ts';
+import { BareClient, handover, lockLease, queued } from './bare.ts';
 import { turnMilliseconds } from './player.ts';
 import { monotonic } from '../harness/util/statistics.ts';
 import { serve } from '../harness/process/worker.ts';
 
 const bare = new BareClient();
-const socket = new BareSocket();
+const minimal = new BareClient();
 
 /** Sends the minimum API traffic for a contended lock: no conflicts, no sessions, and no parsing of watch events. */
 serve({
@@ -18,14 +18,14 @@ serve({
   async contend([name, processes, from, until]: [string, number, number, number]) {
     const path = `${bare.collection}/${name}?timeout=5s`;
     const first = JSON.stringify(lockLease(name, processes - 1));
-    let answer = await socket.send('POST', bare.collection, first);
+    let answer = await minimal.send('POST', bare.collection, first);
     let turns = 0;
     for (let waiter = processes; monotonic() < until; waiter += 1) {
-      await socket.send('PUT', path, handover(JSON.parse(answer) as Lease));
+      await minimal.send('PUT', path, handover(JSON.parse(answer) as Lease));
       if (monotonic() >= from && monotonic() < until) turns += 1;
       // The previous holder rejoins the queue while the next holder works.
       const patch = JSON.stringify({ metadata: { annotations: queued(waiter) } });
-      const joining = socket.send('PATCH', path, patch, 'merge-patch+json');
+      const joining = minimal.send('PATCH', path, patch, 'merge-patch+json');
       [answer] = await Promise.all([joining, sleep(turnMilliseconds)]);
     }
     return turns;
@@ -33,7 +33,7 @@ serve({
 
   stop() {
     bare.close();
-    socket.close();
+    minimal.close();
     return Promise.resolve();
   },
 });

@@ -34,10 +34,7 @@ export async function measure(): Promise<Figure[]> {
       atMost: 0.78,
       ...overBare(costs, 'ours', 'client CPU time per cycle'),
     },
-    {
-      name: 'least',
-      ...overBare(times, 'least', 'baseline: only the requests of a safe lock, on a raw socket'),
-    },
+    { name: 'least', ...overBare(times, 'least', 'baseline: only the requests of a safe lock') },
     { name: 'leastProcessor', ...overBare(costs, 'least', 'CPU time of that baseline') },
   ];
 }

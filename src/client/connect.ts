@@ -5,7 +5,6 @@ import type { Observer } from '../util/events.ts';
 import { onceEach } from '../util/once-each.ts';
 import { sharedByCopies } from '../util/shared.ts';
 import { Principal } from '../kube/principal.ts';
-import { rehearse } from '../primitives/election/rehearsal.ts';
 import { ANY_CONTAINER } from '../protocol/lease.ts';
 import { logTo, warnOfSurprise } from './log.ts';
 import { fanOut } from './observers.ts';
@@ -21,9 +20,6 @@ import type { ConnectOptions } from './options.ts';
 import { checkPermissions } from './check-permissions.ts';
 import { ENDING_SIGNALS, releaseOnSignals } from './release-on-signals.ts';
 import { VERSION, checkRuntime } from './version.ts';
-
-/** By then a candidate without rivals leads, and one that waits for a leader has time for it. */
-const REHEARSE_AFTER_MS = 250;
 
 /**
  * Connects to the API server of this Pod, or of a kubeconfig.
@@ -46,11 +42,14 @@ export async function connect(options: ConnectOptions = {}): Promise<Leasehold> 
   return connectTo(() => openCluster(options), options);
 }
 
-/** What only commands of leasehold say about their client. */
+/** Client options that only the leasehold CLI sets. */
 export interface Purpose {
-  /** How to connect to lock servers; by TLS if undefined. */
+  /** Creates the transport to lock servers. The default is direct TLS. */
   readonly networkOf?: (cluster: Cluster) => Network;
-  /** Whether it holds and leads for other programs, which rely on its answers also after its death. */
+  /**
+   * Whether the client holds locks and leadership on behalf of other programs, which may still rely on them after this
+   * process has died.
+   */
   readonly isForOthers?: boolean;
 }
 
@@ -81,12 +80,6 @@ export async function connectTo(
     const identity = { ...own, container: isForOthers ? ANY_CONTAINER : ownContainer(own) };
     const announcement = announcementOf(process.env, cluster);
     let stopListening = (): void => undefined;
-    let cancelRehearsal = (): void => undefined;
-    const onElection = (): void => {
-      // Only for speed, so errors do not matter.
-      const task = (): void => void rehearse(clock).catch(() => undefined);
-      cancelRehearsal = clock.schedule(REHEARSE_AFTER_MS, task);
-    };
     const leasehold = new Leasehold(
       transport,
       { clock, random: Math.random, observe },
@@ -96,7 +89,6 @@ export async function connectTo(
         ttl,
         restAfter,
         isPermitted,
-        onElection,
         untilAllClosed,
         principal: new Principal(claims?.uid),
         announcer: announcement,
@@ -104,7 +96,6 @@ export async function connectTo(
       },
       () => {
         stopListening();
-        cancelRehearsal();
         announcement?.close();
       },
     );
@@ -120,8 +111,8 @@ export async function connectTo(
 }
 
 /**
- * Resolves when this client is closed, and all others that are closing at that time. The caller may
- * end the process, which would interrupt them.
+ * Resolves when this client, and all other clients that are closing at that time, are closed. The caller may then exit
+ * the process without interrupting any of them.
  */
 async function untilAllClosed(closing: Promise<void>): Promise<void> {
   const closings = sharedByCopies('closings', () => new Set<Promise<void>>());
@@ -129,7 +120,7 @@ async function untilAllClosed(closing: Promise<void>): Promise<void> {
   await closing;
   closings.delete(closing);
   await Promise.all(closings);
-  // Give the signal handler that closes them the first chance to end the process, with the right status.
+  // Let the signal handler that closed the clients exit the process first, so that the exit status is correct.
   await setImmediate();
 }
 
@@ -138,7 +129,10 @@ function defaultConnectTimeout(): Duration {
   return process.env.KUBERNETES_SERVICE_HOST === undefined ? 0 : '30s';
 }
 
-/** The end of this container proves the end of this process. */
+/**
+ * Returns the name of this process's container. The operator treats the termination of that container as proof that
+ * this process is dead.
+ */
 function ownContainer({ owner }: Identity): string | undefined {
   return owner && containerOf(process.env, readMounts(), owner.uid);
 }
@@ -152,7 +146,7 @@ async function observerOf(options: Pick<ConnectOptions, 'logger' | 'onEvent'>): 
   const telemetry = await openTelemetry(VERSION);
   if (telemetry) observers.push(telemetry);
   return fanOut(observers, (error, event) => {
-    const message = `an observer of leasehold failed on event ${event.type}; it is told of further events, its further failures are not`;
+    const message = `an observer of leasehold failed on event ${event.type}; it still receives events, but further failures are not reported`;
     if (logger) logger.error({ err: error }, message);
     else process.emitWarning(message, { detail: textOf(error) });
   });

@@ -29,7 +29,6 @@ interface ElectionsContext {
   readonly locks: Locks;
   readonly identity: string;
   readonly container: string | undefined;
-  readonly onElection: (() => void) | undefined;
 }
 
 interface Known {
@@ -48,7 +47,7 @@ export class Elections {
     this.#context = context;
   }
 
-  /** The election of this name; the same object for the same name. */
+  /** Returns the election with this name, and the same object for the same name. */
   election(name: string, options: ElectionOptions): Election {
     const leased = leaseName(name);
     let known = this.#elections.get(leased.lease);
@@ -76,12 +75,11 @@ export class Elections {
 
   #create(name: LeaseName, settings: ElectionSettings): Election {
     const { api, parts, works, status, principal, container } = this.#context;
-    const { announcer = SILENT, locks, onElection } = this.#context;
-    if (this.#elections.size === 0 && !this.#closed) onElection?.();
+    const { announcer = SILENT, locks } = this.#context;
     const keepListed = candidateList({ parts, locks });
     const context = { api, parts, name, status, principal, announcer, keepListed, container };
     const election = new Election(context, works, settings);
-    // It then refuses all calls.
+    // After `close`, a new election rejects all calls.
     if (this.#closed) void election.close();
     return election;
   }
@@ -92,21 +90,27 @@ function namesOf(options: ElectionOptions): (keyof ElectionOptions)[] {
   return names.filter((name) => options[name] !== undefined);
 }
 
-/** Settings that can be compared. Functions cannot: each call may make its own. */
+/**
+ * Returns settings that can be compared with `===`. The health check is reduced to a boolean, as each call may pass a
+ * new closure.
+ */
 function comparable(settings: ElectionSettings) {
   return { ...settings, health: settings.health !== undefined };
 }
 
 function differs(name: string, options: readonly string[]): LeaseholdError {
   return invalid(
-    `this client has election ${name} already, with another ${options.join(', ')}: give its options in one place, before it stands, and none elsewhere`,
+    `this client already has election ${name} with another ${options.join(', ')}: set its options in only one place, before it campaigns`,
   );
 }
 
-/** After a refusal, which is mostly for good. */
+/** Retry delay after an error. It is long because such errors are usually permanent. */
 const RETRY_MS = 60_000;
 
-/** The list of candidates is a lock that they all share: each has an entry in it, which ends with its process. */
+/**
+ * Keeps a candidate in the candidate list. The list is a shared lock that all candidates hold, so an entry ends with
+ * its process.
+ */
 export function candidateList({ parts, locks }: { parts: Parts; locks: Locks }): KeepListed {
   return async (election, candidate, signal) => {
     const more = candidateFields(candidate);
@@ -115,7 +119,7 @@ export function candidateList({ parts, locks }: { parts: Parts; locks: Locks }):
     while (!signal.aborted) {
       try {
         const held = await list.acquire({ signal });
-        // Nobody waits for this lock, so that nobody else looks for entries of dead processes.
+        // This lock never has waiters, which would normally remove the entries of dead processes.
         const cleaned = locks.removeDead(name, signal).catch(() => undefined);
         await firstAbort(held.signal, signal);
         await Promise.all([held.release(), cleaned]);

@@ -1,7 +1,8 @@
 import type { Readable } from 'node:stream';
-import { MOST_ANSWER_BYTES } from './answer-reader.ts';
 
-/** Reads all bytes of an answer. Returns an Error if it breaks off or is too large. */
+const MAX_RESPONSE_BYTES = 64 * 1024 * 1024;
+
+/** Reads a whole response body. Returns an Error if it is truncated or too large. */
 export function readBody(answer: Readable): Promise<Buffer | Error> {
   let chunks: Buffer[] = [];
   let size = 0;
@@ -10,7 +11,7 @@ export function readBody(answer: Readable): Promise<Buffer | Error> {
     answer.on('data', (chunk: Buffer) => {
       chunks.push(chunk);
       size += chunk.length;
-      if (size > MOST_ANSWER_BYTES) answer.destroy(new Error('the answer is too large'));
+      if (size > MAX_RESPONSE_BYTES) answer.destroy(new Error('the response is too large'));
     });
     answer.on('error', settle);
     answer.on('end', () => {
@@ -19,15 +20,15 @@ export function readBody(answer: Readable): Promise<Buffer | Error> {
     });
     answer.on('close', () => {
       if (answer.readableEnded) return;
-      settle(new Error('the connection was closed during the answer'));
+      settle(new Error('the connection was closed during the response'));
     });
   });
 }
 
 /**
- * Returns `resolve` for listeners of a request or its answer. Node keeps the first ones of each connection in memory as long
- * as the connection, and with them `resolve`, its promise, and the value: up to a page of 500 objects. So `resolve` is
- * forgotten after the first call.
+ * Wraps `resolve` so that the reference to it is dropped after the first call. Node keeps the first request and
+ * response of a connection, with their listeners, in memory for the lifetime of the connection. They would otherwise
+ * retain `resolve`, its promise, and the value: up to a page of 500 objects.
  */
 export function forgetful<T>(resolve: (value: T) => void): (value: T) => void {
   let present: typeof resolve | undefined = resolve;

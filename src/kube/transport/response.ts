@@ -1,7 +1,18 @@
+import type { IncomingHttpHeaders } from 'node:http';
 import { unlessThrown } from '../../util/errors.ts';
 import { isObject } from '../../util/json-fields.ts';
-import type { AnswerHeaders } from './answer-reader.ts';
 import type { Outcome, Refused } from '../outcome.ts';
+
+export type ResponseHeaders = Pick<
+  IncomingHttpHeaders,
+  'date' | 'location' | 'retry-after' | 'warning'
+>;
+
+export interface HttpResponse {
+  readonly status: number;
+  readonly headers: ResponseHeaders;
+  readonly bytes: Buffer;
+}
 
 interface StatusBody {
   kind?: unknown;
@@ -10,19 +21,20 @@ interface StatusBody {
   details?: { causes?: unknown } | null;
 }
 
-/** Limits messages for people. Those of the guard are shorter. */
+/** Error messages are truncated to this length. The guard's messages are shorter. */
 const MOST_MESSAGE_CHARACTERS = 4_096;
-/** API servers ask for a few seconds. A longer pause would cost every session. */
+/** Caps `Retry-After`. API servers request a few seconds; a much longer delay would let every session expire. */
 const MOST_RETRY_AFTER_MS = 60_000;
 const MAX_LOCATION_CHARACTERS = 300;
 /** Enough for the list of checks that `/readyz` returns, which has about 2 KiB. */
 const MAX_TEXT_BYTES = 16_384;
 
 /**
- * Reads the outcome of a request from its HTTP answer. Only refusals of the API server itself count, as the 404 of a proxy
- * does not prove that a Lease is missing. They are `Status` objects, except for 429.
+ * Converts an HTTP response to an outcome. Only rejections by the API server itself count as `refused`, because a 404
+ * from a proxy does not prove that a Lease is missing. The API server's rejections are `Status` objects, except for
+ * 429.
  */
-export function readAnswer<T>(status: number, headers: AnswerHeaders, bytes: Buffer): Outcome<T> {
+export function readAnswer<T>(status: number, headers: ResponseHeaders, bytes: Buffer): Outcome<T> {
   const retryAfter = retryAfterOf(headers);
   const body = unlessThrown((): unknown => JSON.parse(bytes.toString('utf8')));
   if (status >= 200 && status < 300 && isObject(body)) {
@@ -44,7 +56,7 @@ export function readAnswer<T>(status: number, headers: AnswerHeaders, bytes: Buf
   }
   let what = isStatus
     ? (messageOf(answer) ?? 'without a message')
-    : `an answer that is not of a Kubernetes API server: ${bytes.toString('utf8', 0, 100).trim()}`;
+    : `a response that is not from a Kubernetes API server: ${bytes.toString('utf8', 0, 100).trim()}`;
   if (isRedirect(status)) what = `a redirect ${redirectTarget(headers)}`;
   return {
     kind: 'unknown',
@@ -61,7 +73,7 @@ export function isRedirect(status: number | undefined): boolean {
 }
 
 /** Omits the query and the user info: login pages put secrets there, and values that differ in every response. */
-function redirectTarget({ location = '' }: AnswerHeaders): string {
+function redirectTarget({ location = '' }: ResponseHeaders): string {
   const target = location
     .replace(/[?#].*/s, '')
     .replace(/\/\/[^/]*@/, '//')
@@ -78,8 +90,8 @@ function causesOf({ details }: StatusBody): Refused['causes'] {
   return Array.isArray(details?.causes) ? details.causes.filter(isObject) : [];
 }
 
-/** The pause that the server asks for: milliseconds. The API server sends whole seconds, never a date. */
-function retryAfterOf(headers: AnswerHeaders): number | undefined {
+/** Returns `Retry-After` in milliseconds. The API server sends whole seconds, never a date. */
+function retryAfterOf(headers: ResponseHeaders): number | undefined {
   const text = headers['retry-after'] ?? '';
   if (!/^[0-9]+$/.test(text) || Number(text) === 0) return undefined;
   return Math.min(MOST_RETRY_AFTER_MS, Number(text) * 1_000);

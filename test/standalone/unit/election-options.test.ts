@@ -54,7 +54,7 @@ describe('the options of an election', () => {
 
   it('are rejected once the election has campaigned without them', async () => {
     await (await leasehold.election('web').acquire()).resign();
-    expect(() => leasehold.election('web', chosen)).toThrow('before it stands');
+    expect(() => leasehold.election('web', chosen)).toThrow('before it campaigns');
   });
 });
 
